@@ -1,6 +1,7 @@
 #include "self_target_guard.h"
 
 #include "base/list.h"
+#include "http/base_path.h"
 
 enum { CHECK_MS = 2000, LOOKUP_MS_MAX = 10 * 1000 };
 
@@ -37,6 +38,35 @@ static void keep(struct self_target_guard *guard, bool known, const struct endpo
         guarded->wanted = true;
 }
 
+/* Returns whether a member itself listens at a URL's host and port, as far as one can tell: the host
+ * is an address or that of a member's Raft address, or this node listens on that port too. */
+static bool is_direct(const struct self_target_guard *guard, const struct endpoint *endpoint,
+                      const struct cluster_member *members, unsigned count)
+{
+    struct ip_address address;
+    struct endpoint raft;
+    bool direct = endpoint_address(endpoint, &address);
+    for (unsigned i = 0; i < count; i++)
+        direct |= endpoint_parse(members[i].address, &raft, NULL) == 0 &&
+                  endpoint_same_host(&raft, endpoint);
+    for (uint32_t i = 0; i < guard->own_count; i++)
+        direct |= guard->parts.policy->own[i].port == endpoint->port;
+    return direct;
+}
+
+static void keep_url(struct self_target_guard *guard, const char *url,
+                     const struct cluster_member *members, unsigned count)
+{
+    struct endpoint endpoint;
+    struct slice path = base_path_of(url);
+    if (!endpoint_of_url(slice_text(url), &endpoint))
+        return;
+    if (path.length == 0 && is_direct(guard, &endpoint, members, count))
+        keep(guard, true, &endpoint);
+    else
+        address_policy_own_url(guard->parts.policy, &endpoint, path);
+}
+
 static void collect_endpoints(struct self_target_guard *guard)
 {
     struct cluster_member members[PEERS_MAX];
@@ -47,9 +77,10 @@ static void collect_endpoints(struct self_target_guard *guard)
         guard->endpoints[i].wanted = false;
     for (unsigned i = 0; i < count; i++)
         keep(guard, endpoint_parse(members[i].address, &endpoint, NULL) == 0, &endpoint);
+    guard->parts.policy->own_url_count = 0;
     for (unsigned i = 0; i < peers->count; i++)
-        keep(guard, endpoint_of_url(slice_text(peers->reports[i].url), &endpoint), &endpoint);
-    keep(guard, endpoint_of_url(slice_text(guard->parts.url), &endpoint), &endpoint);
+        keep_url(guard, peers->reports[i].url, members, count);
+    keep_url(guard, guard->parts.url, members, count);
     for (unsigned i = 0; i < GUARDED_ENDPOINTS; i++)
         if (guard->endpoints[i].endpoint.port != 0 && !guard->endpoints[i].wanted)
             release(&guard->endpoints[i]);

@@ -5,7 +5,8 @@
  * known by names whose addresses may change: their Raft addresses come from the configuration,
  * their API URLs from their reports. All are resolved again every two seconds; until a lookup ends,
  * the last result stays valid. Every target is checked against them once its own name is resolved,
- * so another name for a member does not help.
+ * so another name for a member does not help. An API URL that leads through a proxy is guarded as a URL
+ * instead, because other sites share its address.
  * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_SELF_TARGET_GUARD_H
 #define POSTOFFICE_LEADER_SELF_TARGET_GUARD_H

@@ -1,6 +1,8 @@
 #include "address_policy.h"
 
+#include "base/slice_parse.h"
 #include <arpa/inet.h>
+
 #include <ifaddrs.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -272,13 +274,41 @@ void address_policy_own_none(struct address_policy *policy)
     policy->own_count = 0;
 }
 
-/* ---- Literals in URLs ---- */
+/* ---- URLs ---- */
+
+void address_policy_own_url(struct address_policy *policy, const struct endpoint *endpoint,
+                            struct slice path)
+{
+    if (policy->own_url_count == sizeof policy->own_urls / sizeof *policy->own_urls)
+        return;
+    struct own_url *own = &policy->own_urls[policy->own_url_count++];
+    own->endpoint = *endpoint;
+    snprintf(own->path, sizeof own->path, "%.*s", (int)path.length, (const char *)path.data);
+}
+
+const char *address_policy_refuses_own_url(const struct address_policy *policy, struct slice url)
+{
+    struct endpoint endpoint;
+    if (policy->own_url_count == 0 || !endpoint_of_url(url, &endpoint))
+        return NULL;
+    (void)endpoint_take_scheme(&url);
+    for (uint32_t i = 0; i < policy->own_url_count; i++) {
+        const struct own_url *own = &policy->own_urls[i];
+        struct slice rest = slice_after(url, endpoint_authority_length(url));
+        if (own->endpoint.port == endpoint.port && endpoint_same_host(&own->endpoint, &endpoint) &&
+            (own->path[0] == '\0' || slice_take_prefix(&rest, own->path)) &&
+            (rest.length == 0 || strchr("/?#", rest.data[0]) != NULL))
+            return "the URL of the cluster itself (--advertise-url)";
+    }
+    return NULL;
+}
 
 const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url)
 {
     struct endpoint endpoint;
     struct ip_address address;
-    if (!endpoint_of_url(url, &endpoint) || !endpoint_address(&endpoint, &address))
-        return NULL;
+    const char *own = address_policy_refuses_own_url(policy, url);
+    if (own != NULL || !endpoint_of_url(url, &endpoint) || !endpoint_address(&endpoint, &address))
+        return own;
     return refuses(policy, &address, endpoint.port);
 }

@@ -17,6 +17,9 @@
  *                                       loopback only, unless strict
  *   private ranges                      allowed, unless strict
  *
+ * A member behind a proxy shares its address with other sites. So its URL is refused instead, with all
+ * below it.
+ *
  * Thread: the loop; plain data. */
 #ifndef POSTOFFICE_TARGETS_ADDRESS_POLICY_H
 #define POSTOFFICE_TARGETS_ADDRESS_POLICY_H
@@ -36,6 +39,12 @@ struct own_port {
     uint16_t port;
 };
 
+/* The URL under which a proxy serves a member. */
+struct own_url {
+    struct endpoint endpoint;
+    char path[256]; /* Without a trailing slash. */
+};
+
 struct address_policy {
     bool strict;
     bool loopback; /* Allowed, unless strict. */
@@ -45,6 +54,8 @@ struct address_policy {
     uint32_t deny_count;
     struct own_port own[BOUND_OWN_PORTS];
     uint32_t own_count;
+    struct own_url own_urls[BOUND_PEERS + 1];
+    uint32_t own_url_count;
 };
 
 /* Parses "10.0.0.0/8", "fd00::/8" or a single address. Errors: ERR_INVALID. */
@@ -59,13 +70,18 @@ bool address_policy_own(struct address_policy *policy, const struct ip_address *
  * Returns false for other names. */
 bool address_policy_own_endpoint(struct address_policy *policy, const struct endpoint *endpoint);
 void address_policy_own_none(struct address_policy *policy);
+/* Adds the URL of a member behind a proxy, if there is room for it. */
+void address_policy_own_url(struct address_policy *policy, const struct endpoint *endpoint,
+                            struct slice path);
+/* Returns why the URL may not be reached if it is at or below one of those, or else NULL. */
+const char *address_policy_refuses_own_url(const struct address_policy *policy, struct slice url);
 
 /* Returns why the address may not be reached (static), or NULL if it may. */
 const char *address_policy_refuses(const struct address_policy *policy,
                                    const struct sockaddr *socket);
 
 /* The same for a URL, if its host is a literal address in any notation or names this machine
- * ("localhost"). Returns NULL for other names, which are checked when they are resolved. */
+ * ("localhost"), or if it is a member's. Returns NULL for other names, which are checked when they are resolved. */
 const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url);
 
 #endif

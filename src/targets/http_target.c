@@ -295,6 +295,12 @@ static void begin(struct request *request, const struct delivery_send *send)
                            "cannot sign the request: OpenSSL offers no HMAC-SHA256");
         return;
     }
+    const char *own =
+        address_policy_refuses_own_url(request->target->parts.policy, options->target);
+    if (own != NULL) {
+        http_exchange_fail(&request->call.exchange, ATTEMPT_POLICY, own);
+        return;
+    }
     if (options->oauth_token_url.length == 0) {
         http_call_begin(&request->call, options->target);
         return;

@@ -249,14 +249,38 @@ def test_what_becomes_of(node, server, host, cause, words):
     assert delivery["history"][0]["class"] == cause
 
 
+@pytest.mark.parametrize("path", ["", "/postoffice"])
+def test_a_proxy_before_the_node_serves_targets_too(server, receiver, request, path):
+    """The receiver stands for an Ingress, whose hosts share address and port."""
+    server.addresses |= {name: ["127.0.0.1"] for name in ("admin.test", "crm.test")}
+    own = f"http://admin.test:{receiver.port}{path}"
+    node = server.make()
+    request.addfinalizer(node.remove)
+    request.addfinalizer(node.close)
+    node.start().topic()
+    earlier = node.publisher(f"{own}/api/messages", active=False)["id"]
+    assert node.stop() == 0
+    node.flags.append(f"--advertise-url={own}/")
+    node.start()
+
+    def tried(publisher):
+        return node.post(f"/api/publishers/{publisher}/test").json()["data"]["test"]["class"]
+
+    assert tried(earlier) == "policy"
+    refused = node.post("/api/publishers", {"topic": "orders", "target": own})
+    assert "the cluster itself" in refused.errors["target"][0]
+    for target in [f"http://crm.test:{receiver.port}{path}/", *([f"{own}-hook"] if path else [])]:
+        assert tried(node.publisher(target, active=False)["id"]) is None
+
+
 def test_members_by_other_names_are_no_targets(server, request):
     """A name that leads to where a member listens, which is known to the
     cluster by yet another name."""
-    ports = {"member.test": free_port(), "api.test": free_port()}
-    server.addresses |= {name: ["127.0.0.9"] for name in (*ports, "sneaky.test")}
+    ports = {"member.test": free_port(), "api": free_port()}
+    server.addresses |= {name: ["127.0.0.9"] for name in ("member.test", "sneaky.test")}
     node = server.make(
         f"--raft-advertise=member.test:{ports['member.test']}",
-        f"--advertise-url=http://api.test:{ports['api.test']}",
+        f"--advertise-url=http://member.test:{ports['api']}",
     )
     request.addfinalizer(node.remove)
     request.addfinalizer(node.close)
