@@ -169,6 +169,15 @@ static void add_all(struct address_file *to, const struct address_file *from)
         address_file_add(to, from->addresses[i]);
 }
 
+static void find_listed_address(const struct rebuild_parts *parts, char ret[MEMBER_ADDRESS_SIZE])
+{
+    struct cluster_member members[ADDRESS_FILE_MAX];
+    unsigned count = cluster_members(parts->cluster, members, ADDRESS_FILE_MAX);
+    for (unsigned i = 0; i < count; i++)
+        if (members[i].node_id == parts->node_id)
+            snprintf(ret, MEMBER_ADDRESS_SIZE, "%s", members[i].address);
+}
+
 static void ask(struct rebuild *rebuild, const struct join_request *request)
 {
     const struct rebuild_parts *parts = &rebuild->parts;
@@ -180,6 +189,7 @@ static void ask(struct rebuild *rebuild, const struct join_request *request)
                                      .join = parts->join,
                                      .ended = &rebuild->fetched};
     cluster_join_client(parts->cluster, &fetch->client);
+    find_listed_address(parts, fetch->listed);
     member_pass_write(parts->keys, clock_wall_ms() / 1000, fetch->token);
     if (successor != NULL)
         address_file_add(&fetch->members, successor);

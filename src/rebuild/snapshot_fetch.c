@@ -90,6 +90,12 @@ static int ask(struct snapshot_fetch *fetch, const char *address, struct join_an
         char next[MEMBER_ADDRESS_SIZE];
         snprintf(next, sizeof next, "%s", i == 0 ? address : answer->text);
         rc = join_ask(&fetch->client, next, &fetch->request, &fetch->wire, answer, error);
+        /* It may have been elected since it began to ask. */
+        if (rc == 0 && answer->verdict == JOIN_REDIRECT &&
+            (strcmp(answer->text, fetch->listed) == 0 ||
+             strcmp(answer->text, fetch->request.address) == 0))
+            *answer = (struct join_answer){.verdict = JOIN_RETRY,
+                                           .text = "the others take this node for their leader"};
     }
     return rc;
 }

@@ -22,9 +22,10 @@ struct snapshot_fetch {
     struct join_request request;
     struct join_client client; /* Its credentials are taken. */
     struct join_url join;
-    char token[SESSION_TEXT_SIZE]; /* For the API at that URL. */
-    struct address_file members;   /* Whom to ask, in this order. */
-    uv_async_t *ended;             /* Signalled when the thread can be joined. */
+    char token[SESSION_TEXT_SIZE];    /* For the API at that URL. */
+    struct address_file members;      /* Whom to ask, in this order. */
+    char listed[MEMBER_ADDRESS_SIZE]; /* This node's address among the members, or empty. */
+    uv_async_t *ended;                /* Signalled when the thread can be joined. */
     /* Results. A failure is a JOIN_RETRY with the reason. */
     struct join_answer answer;
     uint64_t log_id;      /* After JOIN_SNAPSHOT, like the base. */
