@@ -1,5 +1,6 @@
 /* Answers a request, at once or after it has waited for the backend. */
 #include "http/server_internal.h"
+#include "http/wire/header_list.h"
 
 #include "base/certificate.h"
 #include "base/clock.h"
@@ -58,13 +59,23 @@ bool request_find_header(const struct request *request, const char *name, struct
     return at >= 0;
 }
 
-struct slice request_bare_type(const struct request *request)
+static struct slice bare_type(struct slice type)
 {
-    struct slice type = request->content_type;
     size_t length = 0;
     while (length < type.length && type.data[length] != ';' && type.data[length] != ' ')
         length++;
     return slice_of(type.data, length);
+}
+
+/* A library may add the header to one that its caller has set, with or without a charset. */
+struct slice request_bare_type(const struct request *request)
+{
+    struct slice list = request->content_type;
+    struct slice first = bare_type(header_list_next(&list));
+    while (list.length > 0)
+        if (!slice_equal_ignoring_case(bare_type(header_list_next(&list)), first))
+            return bare_type(request->content_type);
+    return first;
 }
 
 bool request_type_is(const struct request *request, const char *type)
