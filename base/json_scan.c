@@ -86,10 +86,26 @@ static bool scan_escape(struct json_scan *scan)
     return true;
 }
 
+/* Fails between two tokens, and names what people bring along from JavaScript and YAML. */
+static bool unexpected(struct json_scan *scan, const char *words)
+{
+    const uint8_t *at = scan->at;
+    const uint8_t *before = at;
+    if (at == scan->end)
+        return fail(scan, words);
+    if (*at == '#' || (*at == '/' && at + 1 < scan->end && (at[1] == '/' || at[1] == '*')))
+        return fail(scan, "JSON allows no comments");
+    while (before > scan->start && before[-1] <= ' ')
+        before--;
+    if ((*at == '}' || *at == ']') && before > scan->start && before[-1] == ',')
+        return fail(scan, "JSON allows no comma before a closing bracket");
+    return fail(scan, words);
+}
+
 static bool scan_string(struct json_scan *scan, bool *ret_escaped)
 {
     if (!take(scan, '"'))
-        return fail(scan, "a string should begin here");
+        return unexpected(scan, "a string should begin here");
     *ret_escaped = false;
     for (;;) {
         scan->at = skip_plain(scan->at, scan->end);
@@ -144,7 +160,7 @@ static bool scan_word(struct json_scan *scan, const char *word)
 {
     size_t length = strlen(word);
     if ((size_t)(scan->end - scan->at) < length || memcmp(scan->at, word, length) != 0)
-        return fail(scan, "a value should begin here");
+        return unexpected(scan, "a value should begin here");
     scan->at += length;
     return true;
 }
@@ -169,7 +185,7 @@ static bool scan_scalar(struct json_scan *scan, enum json_kind *ret_kind, bool *
     default:
         *ret_kind = KIND_NUMBER;
         if (*scan->at != '-' && (*scan->at < '0' || *scan->at > '9'))
-            return fail(scan, "a value should begin here");
+            return unexpected(scan, "a value should begin here");
         return scan_number(scan);
     }
 }
@@ -186,7 +202,7 @@ static bool scan_name(struct json_scan *scan, struct json_value *ret_name)
                                     .escaped = escaped,
                                     .span = slice_of(start, (size_t)(scan->at - start))};
     skip_space(scan);
-    return take(scan, ':') ? true : fail(scan, "a colon should stand here");
+    return take(scan, ':') ? true : unexpected(scan, "a colon should stand here");
 }
 
 /* The open brackets, as the bytes that will close them. */
@@ -223,7 +239,7 @@ static bool after_value(struct json_scan *scan, struct nesting *nesting)
             return closing == '}' ? scan_name(scan, &name) : true;
         }
         if (!take(scan, closing))
-            return fail(scan, "a comma or a closing bracket should stand here");
+            return unexpected(scan, "a comma or a closing bracket should stand here");
         nesting->depth--;
     }
     return true;
@@ -270,8 +286,8 @@ bool json_scan_enter(struct json_scan *scan, enum json_kind kind)
     scan->inside = kind;
     scan->begun = false;
     if (kind == KIND_OBJECT)
-        return take(scan, '{') ? true : fail(scan, "an object is expected");
-    return take(scan, '[') ? true : fail(scan, "a list is expected");
+        return take(scan, '{') ? true : unexpected(scan, "an object is expected");
+    return take(scan, '[') ? true : unexpected(scan, "a list is expected");
 }
 
 /* To the next element: past its comma. False at the closing bracket. */
@@ -283,7 +299,7 @@ static bool next_element(struct json_scan *scan)
     if (take(scan, scan->inside == KIND_OBJECT ? '}' : ']'))
         return false;
     if (scan->begun && !take(scan, ','))
-        return fail(scan, "a comma or a closing bracket should stand here");
+        return unexpected(scan, "a comma or a closing bracket should stand here");
     scan->begun = true;
     return true;
 }
@@ -326,5 +342,5 @@ bool json_scan_end(struct json_scan *scan)
     if (scan->failure != NULL)
         return false;
     skip_space(scan);
-    return scan->at == scan->end ? true : fail(scan, "nothing should follow here");
+    return scan->at == scan->end ? true : unexpected(scan, "nothing should follow here");
 }

@@ -378,14 +378,14 @@ bool body_fields_list(struct body_fields *fields, const char *name, const struct
 }
 
 bool body_fields_time(struct body_fields *fields, const char *name, enum body_need need,
-                      uint64_t *ret_ms)
+                      enum timestamp_use use, uint64_t *ret_ms)
 {
     const struct json_value *value = filled_or_error(fields, name, need);
     struct slice text;
     if (value == NULL)
         return false;
     if (value->kind == KIND_STRING && json_value_text(value, fields->arena, &text) == 0 &&
-        timestamp_parse(text, ret_ms))
+        timestamp_parse(text, use, ret_ms))
         return true;
     body_fields_expect(fields, name, "a time such as 2026-01-31T09:00:00Z");
     return false;

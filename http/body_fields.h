@@ -11,6 +11,7 @@
 
 #include "base/json_scan.h"
 #include "http/problem.h"
+#include "http/timestamp.h"
 
 enum { BODY_FIELDS_MAX = 40 };
 
@@ -80,7 +81,7 @@ bool body_fields_list(struct body_fields *fields, const char *name, const struct
                       struct slice *ret);
 /* Reads a time (timestamp.h) as milliseconds. */
 bool body_fields_time(struct body_fields *fields, const char *name, enum body_need need,
-                      uint64_t *ret_ms);
+                      enum timestamp_use use, uint64_t *ret_ms);
 /* Adds the error `text` if the member is given, even as null. */
 void body_fields_forbid(struct body_fields *fields, const char *name, const char *text);
 

@@ -61,8 +61,8 @@ void history_list(struct request *request)
     if (query_string_get(parameters, "type", &type) && !history_type_find(type, &query.type))
         problem_parameter(&problem, "type",
                           "is invalid: topic, publisher, circuit or leader is expected");
-    query_string_time(parameters, "from", &query.from_ms, &problem);
-    query_string_time(parameters, "to", &query.to_ms, &problem);
+    query_string_time(parameters, "from", TIMESTAMP_START, &query.from_ms, &problem);
+    query_string_time(parameters, "to", TIMESTAMP_END, &query.to_ms, &problem);
     query_string_page(parameters, 'h', UINT64_MAX, &query.before, &query.limit, &problem);
     if (!request_failed(request, &problem))
         backend->history_list(backend->context, request_wait(request, on_list),

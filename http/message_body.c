@@ -82,7 +82,7 @@ static bool read_shared(struct body_fields *fields, enum body_schedule schedule,
     if (body_fields_text(fields, "key", BODY_OPTIONAL, BOUND_KEY, &ret_message->key))
         *ret_bytes += ret_message->key.length;
     body_fields_time(fields, "schedule_at", schedule == BODY_LATER ? BODY_REQUIRED : BODY_OPTIONAL,
-                     &ret_message->schedule_ms);
+                     TIMESTAMP_START, &ret_message->schedule_ms);
     ret_message->attributes = encoder_slice(attributes);
     return problem->status == 0;
 }

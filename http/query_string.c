@@ -1,7 +1,6 @@
 #include "http/query_string.h"
 
 #include "base/bounds.h"
-#include "http/timestamp.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -230,13 +229,13 @@ void query_string_page(const struct query_string *query, char kind, uint64_t hig
         problem_parameter(problem, "cursor", PROBLEM_INVALID);
 }
 
-void query_string_time(const struct query_string *query, const char *name, uint64_t *ret_ms,
-                       struct problem *problem)
+void query_string_time(const struct query_string *query, const char *name, enum timestamp_use use,
+                       uint64_t *ret_ms, struct problem *problem)
 {
     struct slice text;
     if (!query_string_get(query, name, &text))
         return;
-    if (!timestamp_parse(text, ret_ms))
+    if (!timestamp_parse(text, use, ret_ms))
         problem_parameter(problem, name,
                           "is invalid: a time is expected, such as 2026-01-31T09:00:00Z");
     else if (*ret_ms == 0)

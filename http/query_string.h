@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "http/problem.h"
+#include "http/timestamp.h"
 
 /* No search needs more parameters. A request with more is refused. */
 enum { QUERY_PARAMETERS_MAX = 32 };
@@ -38,8 +39,8 @@ bool query_string_next(const struct query_string *query, const char *name, unsig
 
 /* Reads a time, or 0 if it is not given. The epoch becomes the millisecond after it, because 0
  * means no limit in a search. */
-void query_string_time(const struct query_string *query, const char *name, uint64_t *ret_ms,
-                       struct problem *problem);
+void query_string_time(const struct query_string *query, const char *name, enum timestamp_use use,
+                       uint64_t *ret_ms, struct problem *problem);
 
 void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
                         struct problem *problem);

@@ -21,13 +21,14 @@ void request_body_decision(struct slice body, struct arena *arena, struct proble
 }
 
 /* Reads a message's id or a time. */
-static void read_edge(struct body_fields *fields, const char *name, struct replay_edge *edge)
+static void read_edge(struct body_fields *fields, const char *name, enum timestamp_use use,
+                      struct replay_edge *edge)
 {
     const struct json_value *value = body_fields_filled(fields, name);
     if (value != NULL && value->kind == KIND_NUMBER)
         body_fields_integer_u64(fields, name, 1, (UINT64_C(1) << 53) - 1, &edge->id);
     else
-        edge->timed = body_fields_time(fields, name, BODY_OPTIONAL, &edge->ms);
+        edge->timed = body_fields_time(fields, name, BODY_OPTIONAL, use, &edge->ms);
 }
 
 /* Waiting messages are sent anyway, and settled ones cannot be discarded. */
@@ -70,8 +71,8 @@ void request_body_replay(struct slice body, struct arena *arena, struct problem 
         return;
     if (body_fields_choice(&fields, "action", actions, &action))
         request->action = (enum replay_action)action;
-    read_edge(&fields, "from", &request->from);
-    read_edge(&fields, "to", &request->to);
+    read_edge(&fields, "from", TIMESTAMP_START, &request->from);
+    read_edge(&fields, "to", TIMESTAMP_END, &request->to);
     read_states(&fields, request);
     read_failure(&fields, &request->failure);
     body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &request->key);

@@ -200,10 +200,11 @@ static void read_search(struct request *request, struct backend_search *search,
     read_subject(request, search, problem);
     for (unsigned i = 0; i < query->count; i++)
         read_term(request, query->parameters[i].name, query->parameters[i].value, search, problem);
-    query_string_time(query, "received_from", &search->received_from_ms, problem);
-    query_string_time(query, "received_to", &search->received_to_ms, problem);
-    query_string_time(query, "processed_from", &search->processed_from_ms, problem);
-    query_string_time(query, "processed_to", &search->processed_to_ms, problem);
+    query_string_time(query, "received_from", TIMESTAMP_START, &search->received_from_ms, problem);
+    query_string_time(query, "received_to", TIMESTAMP_END, &search->received_to_ms, problem);
+    query_string_time(query, "processed_from", TIMESTAMP_START, &search->processed_from_ms,
+                      problem);
+    query_string_time(query, "processed_to", TIMESTAMP_END, &search->processed_to_ms, problem);
     query_string_limit(query, &search->limit, problem);
     query_string_count(query, "deliveries", &search->deliveries_max, problem);
     read_order(query, search, problem);

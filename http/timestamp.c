@@ -3,33 +3,44 @@
  * after it. */
 #include "http/timestamp.h"
 
+#include "base/slice_parse.h"
+
 #include <ctype.h>
+#include <stdio.h>
 #include <time.h>
 
 /* Later years have five digits, which RFC 3339 does not allow. */
 static const int64_t last_ms = INT64_C(253402300799999);
 
-enum { SECONDS_END = sizeof "2026-01-02T03:04:05" - 1 };
+enum {
+    DATE_END = sizeof "2026-01-02" - 1,
+    MINUTES_END = sizeof "2026-01-02T03:04" - 1,
+    SECONDS_END = sizeof "2026-01-02T03:04:05" - 1,
+};
 
-/* Reads the date and time up to the whole seconds. */
-static bool read_seconds(struct slice text, int64_t *ret_seconds, bool *ret_leap)
+/* Takes the date, and the time up to the whole seconds as far as it is there. */
+static bool take_seconds(struct slice *text, int64_t *ret_seconds, bool *ret_leap)
 {
-    static const char format[] = "%Y-%m-%dT%H:%M:%S";
-    char given[SECONDS_END + 1] = "", written[SECONDS_END + 1];
+    char given[] = "2026-01-02T00:00:00", written[64];
     struct tm parts = {0};
-    if (text.length < SECONDS_END)
+    size_t length = text->length == DATE_END                                       ? DATE_END
+                    : text->length > MINUTES_END && text->data[MINUTES_END] == ':' ? SECONDS_END
+                                                                                   : MINUTES_END;
+    if (text->length < length)
         return false;
-    memcpy(given, text.data, SECONDS_END);
-    if (given[10] == ' ' || given[10] == 't')
-        given[10] = 'T';
+    memcpy(given, text->data, length);
+    *text = slice_after(*text, length);
+    if (given[DATE_END] == ' ' || given[DATE_END] == 't')
+        given[DATE_END] = 'T';
     *ret_leap = strcmp(given + 17, "60") == 0;
     if (*ret_leap)
         memcpy(given + 17, "59", sizeof "59");
-    if (strptime(given, format, &parts) == NULL || parts.tm_year < 70)
+    if (strptime(given, "%Y-%m-%dT%H:%M:%S", &parts) == NULL)
         return false;
     *ret_seconds = timegm(&parts) + *ret_leap;
-    return strftime(written, sizeof written, format, &parts) == SECONDS_END &&
-           strcmp(written, given) == 0;
+    snprintf(written, sizeof written, "%04d-%02d-%02dT%02d:%02d:%02d", parts.tm_year + 1900,
+             parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec);
+    return strcmp(written, given) == 0;
 }
 
 /* Reads ".123" if it is there. Returns milliseconds, rounded up. */
@@ -49,15 +60,17 @@ static int64_t take_fraction(struct slice *rest)
     return ms + finer;
 }
 
-/* Reads `Z`, `+hh:mm`, `+hhmm`, `+hh` or nothing, as seconds east of UTC. */
+static bool is_utc(struct slice text)
+{
+    return slice_is_word(text, "z") || slice_is_word(text, "utc") || slice_is_word(text, "gmt");
+}
+
+/* Reads `+hh:mm`, `+hhmm` or `+hh`, as seconds east of UTC. */
 static bool read_offset(struct slice text, int64_t *ret_seconds)
 {
     char given[sizeof "+hh:mm"] = "";
     struct tm parts = {0};
-    *ret_seconds = 0;
-    if (text.length == 0 || slice_is(text, "Z") || slice_is(text, "z"))
-        return true;
-    if (text.length >= sizeof given)
+    if (text.length == 0 || text.length >= sizeof given)
         return false;
     memcpy(given, text.data, text.length);
     if (given[0] == ' ') /* An unescaped plus in a URL arrives as a space. */
@@ -69,20 +82,39 @@ static bool read_offset(struct slice text, int64_t *ret_seconds)
     return *ret_seconds > -24 * 3600 && *ret_seconds < 24 * 3600;
 }
 
-bool timestamp_parse(struct slice text, uint64_t *ret_ms)
+/* Reads nothing, UTC or an offset, which a space may precede. Go writes the zone's name behind the
+ * offset. Alone, other names than UTC are ambiguous. */
+static bool read_zone(struct slice text, int64_t *ret_seconds)
+{
+    *ret_seconds = 0;
+    if (text.length > 1 && text.data[0] == ' ' && !isdigit(text.data[1]))
+        text = slice_after(text, 1);
+    if (text.length == 0 || is_utc(text))
+        return true;
+    size_t end = text.length;
+    while (end > 0 && isupper(text.data[end - 1]))
+        end--;
+    if (end > 0 && end < text.length && text.data[end - 1] == ' ')
+        text.length = end - 1;
+    return read_offset(text, ret_seconds);
+}
+
+bool timestamp_parse(struct slice text, enum timestamp_use use, uint64_t *ret_ms)
 {
     int64_t seconds, offset;
     bool leap;
-    if (!read_seconds(text, &seconds, &leap))
+    struct slice rest = text;
+    if (!take_seconds(&rest, &seconds, &leap))
         return false;
-    struct slice rest = slice_of(text.data + SECONDS_END, text.length - SECONDS_END);
-    int64_t ms = take_fraction(&rest);
-    if (!read_offset(rest, &offset))
+    int64_t ms = text.length - rest.length == SECONDS_END ? take_fraction(&rest) : 0;
+    if (!read_zone(rest, &offset))
         return false;
+    if (use == TIMESTAMP_END && text.length == DATE_END)
+        ms = 86400 * 1000 - 1;
     seconds -= offset;
     ms += seconds * 1000;
-    if (seconds < 0 || ms > last_ms || (leap && seconds % 86400 != 0))
+    if (ms > last_ms || (leap && seconds % 86400 != 0))
         return false;
-    *ret_ms = (uint64_t)ms;
+    *ret_ms = ms < 0 ? 0 : (uint64_t)ms;
     return true;
 }

@@ -1,6 +1,6 @@
-/* timestamp.h - times as clients write them: RFC 3339, and the forms of ISO 8601 that clients of
- * the original write: an offset without a colon or minutes, a decimal comma. A time without an
- * offset is UTC. A space may replace the `T`. Thread: any. */
+/* timestamp.h - times as clients and people write them: RFC 3339, also without seconds or as a date
+ * alone, with a space for the `T`, a decimal comma, an offset without a colon or minutes, or `UTC`. A
+ * time without an offset is UTC. Thread: any. */
 #ifndef POSTOFFICE_HTTP_TIMESTAMP_H
 #define POSTOFFICE_HTTP_TIMESTAMP_H
 
@@ -8,8 +8,11 @@
 
 enum { TIMESTAMP_LENGTH_MAX = 48 };
 
-/* Returns false unless the text is a time of the years 1970 to 9999. Fractions of a millisecond are
- * rounded up, so that nothing happens too early. */
-bool timestamp_parse(struct slice text, uint64_t *ret_ms);
+/* A date alone is the first millisecond of that day, or as the end of a range its last. */
+enum timestamp_use { TIMESTAMP_START, TIMESTAMP_END };
+
+/* Returns false unless the text is a time up to the year 9999. One before 1970, such as Go's zero
+ * time, is 0. Fractions of a millisecond are rounded up, so that nothing happens too early. */
+bool timestamp_parse(struct slice text, enum timestamp_use use, uint64_t *ret_ms);
 
 #endif

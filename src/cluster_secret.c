@@ -1,6 +1,8 @@
 #include "cluster_secret.h"
 
+#include "base/logger.h"
 #include "base/setting_text.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -84,6 +86,32 @@ static int read_variable(struct cluster_secret *ret, struct error *error)
     return rc;
 }
 
+/* The mark stays a part of the secret, or an upgraded member would be refused by the others. Instead
+ * each member also accepts its secret with the mark added or removed. */
+static void accept_other_form(struct cluster_secrets *secrets)
+{
+    static const char mark[] = "\xef\xbb\xbf";
+    struct slice bare = utf8_without_mark(cluster_secret_slice(&secrets->own));
+    size_t added = bare.length == secrets->own.length ? sizeof mark - 1 : 0;
+    if (added + bare.length > CLUSTER_SECRET_MAX)
+        return;
+    memcpy(secrets->also.bytes, mark, added);
+    memcpy(secrets->also.bytes + added, bare.data, bare.length);
+    secrets->also.length = added + bare.length;
+}
+
+void cluster_secrets_warn(const struct cluster_secrets *secrets)
+{
+    struct slice own = cluster_secret_slice(&secrets->own);
+    if (utf8_without_mark(own).length < own.length)
+        LOG_WARN("node", "the cluster secret begins with a byte order mark: older versions, and "
+                         "members during a change of the secret, take it for another one than the "
+                         "same text without the mark");
+    else if (own.length > 0 && own.data[0] == 0xff && own.data[1] == 0xfe && own.data[3] == 0)
+        LOG_WARN("node", "the cluster secret is saved as UTF-16: members that have the same text "
+                         "as UTF-8 refuse this one");
+}
+
 int cluster_secrets_read(const struct settings *settings, struct cluster_secrets *ret,
                          struct error *error)
 {
@@ -98,5 +126,8 @@ int cluster_secrets_read(const struct settings *settings, struct cluster_secrets
         rc = error_set(error, ERR_INVALID,
                        "--cluster-secret-also-file has a second secret, but there is no first: "
                        "give --cluster-secret-file");
+    ret->has_second = ret->also.length > 0;
+    if (rc == 0 && ret->own.length > 0 && !ret->has_second)
+        accept_other_form(ret);
     return rc;
 }

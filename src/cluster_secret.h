@@ -19,6 +19,7 @@ struct cluster_secret {
 struct cluster_secrets {
     struct cluster_secret own;  /* Sent and accepted. */
     struct cluster_secret also; /* Accepted. */
+    bool has_second;            /* Otherwise `also` is `own` with or without a byte order mark. */
 };
 
 /* Writes the path of the second secret's file, which need not exist. False: there is none. */
@@ -28,6 +29,9 @@ bool cluster_secret_also_path(const struct settings *settings, char *path, size_
  * ERR_IO. */
 int cluster_secrets_read(const struct settings *settings, struct cluster_secrets *ret,
                          struct error *error);
+
+/* Logs a warning if an editor has changed the bytes of the secret. */
+void cluster_secrets_warn(const struct cluster_secrets *secrets);
 
 static inline struct slice cluster_secret_slice(const struct cluster_secret *of)
 {

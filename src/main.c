@@ -102,8 +102,8 @@ int main(int argc, char **argv)
 {
     occupy_standard_streams();
     process_save_arguments(argc, argv);
-    if (argc == 2 && strcmp(argv[1], "--version") == 0)
-        return subcommand_main(&command_version, 1, argv);
     settings_init();
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return subcommand_main(&postoffice, argc, (char *[]){argv[0], argv[1] + 2, NULL});
     return subcommand_main(&postoffice, argc, argv);
 }

@@ -152,8 +152,8 @@ static void take_secrets(struct node *node, const struct reading *reading)
                         cluster_secret_slice(&secrets->also));
     session_keys_set(&node->session_keys, cluster_secret_slice(&secrets->own),
                      cluster_secret_slice(&secrets->also));
-    LOG_INFO("node", "cluster secrets read",
-             FIELD_U64("accepted", secrets->also.length > 0 ? 2 : 1));
+    LOG_INFO("node", "cluster secrets read", FIELD_U64("accepted", secrets->has_second ? 2 : 1));
+    cluster_secrets_warn(secrets);
 }
 
 static void on_secrets_read(uv_work_t *work, int status)

@@ -95,6 +95,7 @@ int node_open_cluster(struct node *node, struct error *error)
         rc = node_load_credentials(node->settings, &credentials, error);
     if (rc != 0)
         return rc;
+    cluster_secrets_warn(secrets);
     session_secret_load(node->settings, secrets, &node->session_keys);
     for (uint32_t i = 0; i < node->settings->member_count; i++)
         members[i] = (struct cluster_address){.node_id = node->settings->members[i].id,

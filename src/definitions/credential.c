@@ -1,14 +1,24 @@
 #include "credential.h"
 
 #include "base/bounds.h"
-#include "base/utf8.h"
+#include "base/text_file.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <xxhash.h>
 
 /* This leaves room for a certificate, its chain, and comments around them. */
 enum { CREDENTIAL_BYTES_MAX = 2 * BOUND_CLIENT_CERTIFICATE };
+
+json_t *credential_of(struct slice text)
+{
+    while (text.length > 0 && isspace(text.data[text.length - 1]))
+        text.length--;
+    while (text.length > 0 && isspace(text.data[0]))
+        text = slice_of(text.data + 1, text.length - 1);
+    return text.length > 0 ? json_stringn((const char *)text.data, text.length) : NULL;
+}
 
 json_t *credential_read(const char *path)
 {
@@ -19,13 +29,15 @@ json_t *credential_read(const char *path)
     size_t length = fread(text, 1, sizeof text, file);
     bool whole = length < sizeof text && !ferror(file);
     fclose(file);
-    struct slice content = utf8_without_mark(slice_of(text, length));
-    while (content.length > 0 && strchr("\r\n", content.data[content.length - 1]))
-        content.length--;
-    json_t *found = whole && content.length > 0
-                        ? json_stringn((const char *)content.data, content.length)
-                        : NULL;
+    struct encoder decoded = {0};
+    /* With room for all of it, no copy is left in memory that was freed. */
+    (void)encoder_extend(&decoded, 2 * length + 1);
+    decoded.length = 0;
+    whole = whole && text_decode(slice_of(text, length), &decoded, NULL) == 0;
+    json_t *found = whole ? credential_of(encoder_slice(&decoded)) : NULL;
     explicit_bzero(text, sizeof text);
+    explicit_bzero(decoded.data, decoded.capacity);
+    encoder_close(&decoded);
     return found;
 }
 

@@ -3,11 +3,14 @@
 #ifndef POSTOFFICE_DEFINITIONS_CREDENTIAL_H
 #define POSTOFFICE_DEFINITIONS_CREDENTIAL_H
 
+#include "base/slice.h"
+
 #include <jansson.h>
 #include <stdint.h>
 
-/* Returns the file's text without a byte order mark and trailing line breaks. Returns NULL if the
- * file is empty, too long, not UTF-8, or unreadable. */
+/* Returns the text without surrounding white space, or NULL if it is blank or not UTF-8. */
+json_t *credential_of(struct slice text);
+/* The same for a file in any encoding of text_decode(). NULL also if it is too long or unreadable. */
 json_t *credential_read(const char *path);
 
 struct credential_stamp {

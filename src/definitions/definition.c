@@ -92,9 +92,9 @@ static int find_credential(const json_t *reference, const char *field,
     const char *value = name != NULL ? getenv(name) : NULL;
     if (path != NULL)
         note_file(definition, field, path);
-    *ret = path != NULL                        ? credential_read(path)
-           : value != NULL && value[0] != '\0' ? json_string(value)
-                                               : NULL;
+    *ret = path != NULL    ? credential_read(path)
+           : value != NULL ? credential_of(slice_text(value))
+                           : NULL;
     if (*ret == NULL) {
         char text[512];
         snprintf(text, sizeof text, "%s %s",

@@ -1,10 +1,13 @@
 """What clients, their libraries and proxies send is understood where its meaning is certain."""
 
+import base64
+import contextlib
 import gzip
 import json
 
 import pytest
 
+from node import run_program
 from test_tokens import basic
 
 
@@ -81,3 +84,76 @@ def test_pages_of_an_allowed_origin_and_a_token_as_user(new_node):
     token = node.post("/api/tokens", {"name": "a", "role": "admin"}).json()["data"]["token"]
     assert node.get("/api/topics", headers=basic("", user=token)).status == 200
     assert node.get("/api/topics", headers=basic("wrong", user=token)).status == 401
+
+
+@pytest.mark.parametrize(
+    "types, status",
+    [
+        (["application/json", "application/json; charset=utf-8"], 201),
+        (["Application/JSON;charset=UTF-8", "application/json"], 201),
+        (["application/json, application/json"], 201),
+        (["text/plain", "application/json"], 415),
+        (["application/json", "text/plain"], 415),
+    ],
+)
+def test_content_type_twice(shared, name, types, status):
+    body = json.dumps({"name": name}).encode()
+    with contextlib.closing(shared.connect()) as connection:
+        connection.putrequest("POST", "/api/topics")
+        for each in types:
+            connection.putheader("content-type", each)
+        connection.putheader("content-length", len(body))
+        connection.endheaders(body)
+        assert connection.getresponse().status == status
+
+
+def test_the_zero_time_of_go_means_now_and_a_date_its_whole_day(shared, name, receiver):
+    shared.topic(name)
+    shared.publisher(receiver.url, name)
+    body = {"topic": name, "payload": 1, "schedule_at": "0001-01-01T00:00:00Z"}
+    identity = shared.post("/api/messages", body).json()["id"]
+    receiver.wait_messages([identity])
+    day = shared.message(identity)["received_at"][:10]
+    found = shared.get(f"/api/messages?topic={name}&received_from={day}&received_to={day}")
+    assert [each["id"] for each in found.json()["data"]] == [identity]
+
+
+@pytest.mark.parametrize(
+    "text, cause",
+    [
+        ('{"topics": [],\n}', "line 2, column 1: JSON allows no comma before a closing bracket"),
+        ('{"topics": [{"name": "a"}, ]}', "no comma before a closing bracket"),
+        ('// ours\n{"topics": []}', "line 1, column 1: JSON allows no comments"),
+        ('{"topics": [] /* none */}', "no comments"),
+        ('{"topics": []} # end', "no comments"),
+    ],
+)
+def test_a_comment_or_a_trailing_comma_is_named(shared, tmp_path, text, cause):
+    file = tmp_path / "file.json"
+    file.write_text(text)
+    for command in (["apply", file], ["send", "-t", "any", "--file", file]):
+        failed = run_program(*command, f"--url={shared.url}")
+        assert failed.returncode == 1 and cause in failed.stderr, failed
+    assert cause.split(": ")[-1] in shared.post("/api/topics", text).json()["detail"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "variable"])
+def test_credentials_as_editors_save_them(shared, name, receiver, tmp_path, encoding):
+    text, file = "shop:grüß gott \r\n", tmp_path / "password"
+    source = {"env": "PASSWORD"}
+    if encoding != "variable":
+        file.write_bytes(text.encode(encoding))
+        source = {"file": str(file)}
+    publisher = {"topic": name, "target": receiver.url, "basic_auth": source}
+    definitions = json.dumps({"topics": [{"name": name}], "publishers": [publisher]})
+    url = f"--url={shared.url}"
+    done = run_program("apply", "-", url, stdin=definitions, env={"PASSWORD": text})
+    assert done.returncode == 0, done
+    shared.publish(1, name)
+    sent = receiver.wait_requests(1)[0].headers["authorization"]
+    assert base64.b64decode(sent.removeprefix("Basic ")).decode() == "shop:grüß gott"
+
+
+def test_version_as_a_flag():
+    done = run_program("--version")
+    assert (done.returncode, done.stdout) == (0, run_program("version").stdout)

@@ -4,7 +4,7 @@ import shutil
 import threading
 from pathlib import Path
 
-from node import Node, wait_until
+from node import Node, free_port, wait_until
 
 
 def told_of(node, member):
@@ -114,3 +114,23 @@ def test_secrets_change_while_clients_publish(new_cluster, tmp_path):
         lambda: "does not know the cluster's secret" in cluster.nodes[0].log(),
         "the old secret is refused",
     )
+
+
+def test_members_whose_secrets_differ_by_a_byte_order_mark_agree(new_cluster, tmp_path):
+    def make(number, *flags):
+        file = tmp_path / str(number)
+        file.write_text("the secret of this cluster\r\n", "utf-8-sig" if number == 2 else "utf-8")
+        return Node(*flags, f"--cluster-secret-file={file}")
+
+    cluster = new_cluster(make=make)
+    assert ["byte order mark" in node.log() for node in cluster.nodes] == [False, True, False]
+
+
+def test_a_leader_that_asks_from_another_address_does_not_dial_itself(new_cluster):
+    """Until the next election the others send it to their leader."""
+    cluster = new_cluster("--election-timeout-ms=2000")
+    leader = cluster.wait_leader()
+    leader.kill()
+    leader.raft_port = free_port()
+    leader.start()
+    assert "as is this one" not in leader.log()

@@ -25,14 +25,15 @@ static void try_timestamp(struct slice text)
 {
     uint64_t ms, again;
     struct encoder out = {0};
-    if (timestamp_parse(text, &ms) && ms < (uint64_t)253402300800 * 1000) {
+    if (timestamp_parse(text, TIMESTAMP_START, &ms) && ms < (uint64_t)253402300800 * 1000) {
         struct json_writer json = json_writer_of(&out);
         json_write_begin(&json, '{');
         json_member_time(&json, "t", ms == 0 ? 1 : ms);
         /* {"t":"2026-..."} */
         struct slice written = encoder_slice(&out);
         FUZZ_CHECK(written.length > 7);
-        FUZZ_CHECK(timestamp_parse(slice_of(written.data + 6, written.length - 7), &again));
+        FUZZ_CHECK(timestamp_parse(slice_of(written.data + 6, written.length - 7), TIMESTAMP_START,
+                                   &again));
         FUZZ_CHECK(again == (ms == 0 ? 1 : ms));
     }
     encoder_close(&out);
