@@ -106,7 +106,7 @@ def test_idempotency_key(node):
     assert node.post("/api/messages", when, headers).json()["id"] != first.json()["id"]
 
 
-@pytest.mark.parametrize("when", ["soon", 7, "2026-02-30T00:00:00Z", "2026-01-01", True])
+@pytest.mark.parametrize("when", ["soon", 7, "2026-02-30T00:00:00Z", "2026-01", True])
 def test_wrong_times(shared, name, when):
     shared.topic(name)
     for path in ("/api/schedule_messages", "/api/messages"):
