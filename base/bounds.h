@@ -164,9 +164,10 @@ enum {
     BOUND_EDITS = 1024,
     /* HTTP API. */
     BOUND_HTTP_CONNECTIONS = 4096,
+    BOUND_HTTP2_STREAMS = 1024, /* Of one connection. */
     /* Requests of one HTTP/2 connection that are not answered, those included that were reset. A
-     * client may have 100 streams, and may give all up for new ones once. */
-    BOUND_HTTP2_UNANSWERED = 200,
+     * client may give all its streams up for new ones once. */
+    BOUND_HTTP2_UNANSWERED = 2 * BOUND_HTTP2_STREAMS,
     /* Requests under way beyond one for each connection: HTTP/2 has many in one. */
     BOUND_HTTP2_REQUESTS = 4096,
     BOUND_HTTP_THREADS = 16,

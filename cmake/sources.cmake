@@ -2,7 +2,8 @@
 # build files would need libraries and tools for parts that we do not use.
 set(unpacked ${CMAKE_BINARY_DIR}/sources)
 set(get_sources ${CMAKE_CURRENT_LIST_DIR}/../scripts/sources)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${get_sources})
+file(GLOB patches CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/../http/patches/*.patch)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${get_sources} ${patches})
 execute_process(COMMAND ${get_sources} ${unpacked} OUTPUT_QUIET RESULT_VARIABLE failed)
 if(failed)
     message(FATAL_ERROR "cannot get the sources of h2o and libraft: see the lines above.")
@@ -36,6 +37,13 @@ foreach(folder cloexec golombset klib libgkc libyrmcds picohttpparser yoml)
 endforeach()
 target_compile_definitions(h2o PUBLIC H2O_USE_LIBUV=0)
 target_link_libraries(h2o PUBLIC PkgConfig::OPENSSL Threads::Threads m)
-# http/worker_http1.c has the parsers that h2o calls by these names.
-set_source_files_properties(${unpacked}/h2o/deps/picohttpparser/picohttpparser.c PROPERTIES
-    COMPILE_DEFINITIONS "phr_parse_request=pico_parse_request;phr_decode_chunked=pico_decode_chunked")
+# It reads what strangers send, so it is checked and fuzzed like our own code. It adds 0 to NULL,
+# and passes NULL with a length of 0.
+if(POSTOFFICE_SANITIZE)
+    target_compile_options(h2o PRIVATE -fsanitize=${POSTOFFICE_SANITIZE} -fno-omit-frame-pointer
+        -fno-sanitize-recover=all -fno-sanitize=pointer-overflow,nonnull-attribute)
+    target_compile_definitions(h2o PRIVATE H2O_NO_RECYCLE)
+endif()
+if(POSTOFFICE_FUZZ)
+    target_compile_options(h2o PRIVATE -fsanitize=fuzzer-no-link)
+endif()

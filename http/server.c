@@ -110,7 +110,7 @@ static void on_accepted(void *context, int fd)
 
 static void take_tls(struct http_server *server, struct ssl_ctx_st *tls)
 {
-    threads_prepare_tls(tls, server->options.http2);
+    tls_offer_protocols(tls, server->options.http2, &server->ending);
     tls_free(server->tls);
     server->tls = tls;
 }
@@ -268,6 +268,7 @@ static void finish(struct http_server *server)
 
 void http_server_begin_shutdown(struct http_server *server)
 {
+    server->ending = true;
     if (server->threads != NULL)
         threads_begin_shutdown(server->threads);
 }

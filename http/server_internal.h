@@ -44,6 +44,7 @@ struct http_server {
     enum server_state state;
 
     struct ssl_ctx_st *tls; /* NULL: none. */
+    atomic_bool ending;     /* Handshakes read it, on their threads. */
     struct listeners listeners;
     uint16_t *ports;              /* There is one for each address of the options. */
     struct http_threads *threads; /* NULL once they have ended. */

@@ -37,10 +37,6 @@ struct threads_events {
 struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options *options,
                                   const struct threads_events *events);
 
-/* Prepares a context for the threads. Call it once, before the context is used. With `http2` it
- * offers HTTP/2. */
-void threads_prepare_tls(struct ssl_ctx_st *tls, bool http2);
-
 /* Takes over the descriptor and a reference to the context, which is NULL without TLS. A `spare`
  * connection ends after its first answer. */
 void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls, bool spare);

@@ -10,18 +10,21 @@
 
 /* A client that offers no known protocol gets HTTP/1.1, like one that offers none. */
 static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_length,
-                           const unsigned char *in, unsigned in_length, void *offered)
+                           const unsigned char *in, unsigned in_length, void *ending)
 {
+    const char *offered = ending == NULL                       ? "\10http/1.1"
+                          : atomic_load((atomic_bool *)ending) ? "\10http/1.1\2h2"
+                                                               : "\2h2\10http/1.1";
     (void)ssl;
     bool found =
-        SSL_select_next_proto((unsigned char **)out, out_length, offered, (unsigned)strlen(offered),
-                              in, in_length) == OPENSSL_NPN_NEGOTIATED;
+        SSL_select_next_proto((unsigned char **)out, out_length, (const unsigned char *)offered,
+                              (unsigned)strlen(offered), in, in_length) == OPENSSL_NPN_NEGOTIATED;
     return found ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
-void tls_offer_protocols(struct ssl_ctx_st *context, bool http2)
+void tls_offer_protocols(struct ssl_ctx_st *context, bool http2, atomic_bool *ending)
 {
-    SSL_CTX_set_alpn_select_cb(context, choose_protocol, http2 ? "\2h2\10http/1.1" : "\10http/1.1");
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol, http2 ? (void *)ending : NULL);
 }
 
 int tls_load(const char *certificate_file, const char *key_file, struct ssl_ctx_st **ret_context,

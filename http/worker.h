@@ -1,31 +1,27 @@
 /* worker.h - one HTTP thread: what its files share.
  *
- *     threads.c         starts the threads, and is the loop's end of their queues
- *     worker.c          runs h2o's loop: connections begin and end, answers are sent
- *     worker_http1.c    what HTTP/1.1 needs beyond h2o
- *     worker_http2.c    the same for HTTP/2
- *     worker_limits.c   time-outs and memory
+ *     threads.c          starts the threads, and is the loop's end of their queues
+ *     worker.c           runs h2o's loop: connections begin and end
+ *     worker_handler.c   h2o's handler: requests go to the loop, and answers come back
+ *     worker_http1.c     what differs for HTTP/1.1
+ *     worker_http2.c     the same for HTTP/2
+ *     worker_limits.c    time-outs and memory
  *
- * Only worker.c and the two protocols include h2o's headers. They rely on the inside of h2o 2.2,
- * and each says where.
+ * h2o is built with the patches of http/patches, which add to its interface.
  * Thread: the worker's, unless a member says otherwise. */
 #ifndef POSTOFFICE_HTTP_WORKER_H
 #define POSTOFFICE_HTTP_WORKER_H
 
+#include "base/log_throttle.h"
 #include "http/threads.h"
 
-struct st_h2o_accept_ctx_t;
-struct st_h2o_http2_conn_t;
-struct st_h2o_req_t;
-struct st_h2o_socket_t;
+#include <h2o.h>
+#include <h2o/http2.h>
+
 struct connection;
-struct generator;
 
 /* Connections are checked this often, which is the resolution of every time-out. */
 enum { SWEEP_MS = 100 };
-
-#define FAULT_BODY "The body is larger than this node takes (--max-body-bytes)."
-#define FAULT_HEAD "The header is larger than 408 KiB."
 
 /* All threads and the loop use this. */
 struct worker_common {
@@ -56,51 +52,53 @@ struct worker {
     size_t answer_bytes;
     size_t sent_bytes; /* So many bytes of large answers were sent since the last sweep. */
     uint64_t peak_ms;  /* Much memory was last in use then; 0: that is long ago. */
+    struct log_throttle cut_lines;
 };
 
-/* A transfer is an exchange with the state that only its thread sees. The request's texts follow it
- * in memory. */
+/* A transfer is an exchange with the state that only its thread sees. */
 struct transfer {
+    h2o_generator_t generator;
     struct connection *connection;
     LIST_ENTRY(transfer) link;
-    struct st_h2o_req_t *request; /* NULL: h2o is done with it. */
-    struct generator *generator;
-    bool away;  /* The loop has the exchange. */
-    bool begun; /* h2o has the header of the answer. */
+    h2o_req_t *request; /* NULL: h2o is done with it. */
+    bool away;          /* The loop has the exchange. */
+    bool begun;         /* h2o has the header of the answer. */
+    bool ended;         /* h2o has all of the answer. */
+    bool is_reset;      /* The answer was broken off because it was not read. */
     bool is_head;
-    bool persists;     /* The client wants to keep an HTTP/1.1 connection. */
-    size_t bytes;      /* This allocation has so many bytes. */
+    void *texts;       /* The copy of a large request. That of a small one follows the transfer. */
+    size_t bytes;      /* The size of `texts`. */
     size_t sent;       /* So many bytes of the content were sent. */
     uint64_t since_ms; /* A sweep first saw the content waiting then; 0: none did. */
     struct exchange exchange;
 };
 
-/* This describes the incomplete requests of a connection. */
-struct input {
-    bool arriving;
-    bool reads; /* h2o reads what arrives next. */
-    size_t bytes;
-    size_t capacity; /* All input takes so much memory. */
-};
+typedef void (*arrival_cb)(const h2o_arrival_t *arrival, void *context);
 
 struct protocol {
-    void (*accept)(struct connection *connection, struct st_h2o_accept_ctx_t *context);
-    /* Returns the transfer for a request that h2o has read or that is refused. */
-    struct transfer *(*read)(struct connection *connection, struct st_h2o_req_t *request);
-    /* It is called before h2o gets the header of an answer. */
+    void (*accept)(struct connection *connection, h2o_accept_ctx_t *context);
+    /* The handler has got a request, and has not copied it yet. */
+    void (*receive)(struct connection *connection, h2o_req_t *request);
+    /* h2o is about to get the header of an answer. */
     void (*answer)(struct transfer *transfer, bool persists);
-    /* It is called when h2o is done with a request, and may be NULL. */
-    void (*release)(struct connection *connection);
-    /* Breaks off an answer while none of it is waiting. May free the transfer. */
+    /* h2o is done with a request. May be NULL. */
+    void (*release)(struct transfer *transfer);
+    /* Breaks off an answer. May free the transfer. */
     void (*cut)(struct transfer *transfer);
-    struct input (*measure)(struct connection *connection);
-    /* Refuses what is arriving. Returns false if the client cannot be told. */
-    bool (*refuse)(struct connection *connection, int status, const char *fault);
-    /* Begins to end a connection that is idle. */
-    void (*end)(struct connection *connection);
+    /* Calls back for each request that is not complete, the newest first. */
+    void (*each_arrival)(struct connection *connection, arrival_cb cb, void *context);
+    /* Refuses such a request. Returns -1 if the client cannot be told. */
+    int (*refuse)(h2o_req_t *request, int status, const char *fault);
+    /* Takes the next step of a connection that is to end. */
+    void (*leave)(struct connection *connection, uint64_t now_ms);
+    /* Returns whether h2o waits for its last write. May be NULL. */
+    int (*is_closing)(h2o_conn_t *conn);
 };
 
 extern const struct protocol protocol_http1, protocol_http2;
+
+/* How far an HTTP/2 connection is on its way out. */
+enum leaving { STAYING, PAUSED, ANSWERED, ANNOUNCED };
 
 struct connection {
     struct queue_item item;
@@ -110,14 +108,13 @@ struct connection {
     /* It holds a reference, because h2o takes none; NULL: the connection is plain. */
     struct ssl_ctx_st *tls;
     bool spare;
-    struct st_h2o_socket_t *socket;  /* NULL: closed. */
+    h2o_socket_t *socket;            /* NULL: closed. */
     const struct protocol *protocol; /* NULL: the connection is closed, or in the TLS handshake. */
     LIST_HEAD(, transfer) transfers;
-    struct transfer *arriving; /* Only its head has come (HTTP/1.1). */
-    uint32_t unanswered;       /* The loop has so many of its exchanges. */
-    bool ended;                /* The client has ended TLS. */
-    bool closing;              /* h2o closes it. If a sweep still finds it, it is cut. */
-    bool leaving;              /* The client was sent GOAWAY (HTTP/2). */
+    uint32_t unanswered; /* The loop has so many of its exchanges. */
+    size_t held_bytes;   /* The sum of its transfers' `bytes`. */
+    enum leaving leaving;
+    bool unframed; /* Its end is the end of an answer (HTTP/1.0). */
     bool is_cut;
     int drain_fd;            /* It is a second descriptor of the socket, or -1. */
     uint64_t drain_until_ms; /* 0: it is not being drained. */
@@ -129,37 +126,28 @@ struct connection {
     uint64_t steps_seen;
     size_t progress_bytes; /* These two say how much of a request had arrived, and when. */
     uint64_t progress_ms;
-
-    union {
-        struct {
-            struct st_h2o_req_t *request; /* h2o reuses one request for the whole connection. */
-            size_t seen;                  /* So many bytes of an incomplete head were searched. */
-        } http1;
-        struct {
-            ssize_t (*read_frame)(struct st_h2o_http2_conn_t *conn, const uint8_t *bytes,
-                                  size_t length, const char **ret_fault);
-            size_t dropped; /* So many bytes of refused bodies were dropped. */
-            bool greeted;   /* The preface has come. */
-        } http2;
-    };
 };
+
+/* Returns h2o's side of a connection that has a protocol, or NULL if h2o is closing it. */
+static inline h2o_conn_t *connection_h2o(const struct connection *connection)
+{
+    return connection->socket->data;
+}
 
 /* worker.c */
 void *worker_run(void *worker);
+/* Frees a closed connection once it has no transfer. */
+void connection_free_if_done(struct connection *connection);
+
+/* worker_handler.c */
+void handler_register(h2o_pathconf_t *path);
+/* Takes an exchange back from the loop. */
+void handler_answer(struct exchange *exchange);
 
 /* worker_limits.c */
 /* Makes h2o find the connection broken, whatever it waits for. */
 void connection_cut(struct connection *connection);
 /* Returns whether another sweep is needed. */
 bool worker_sweep(struct worker *worker);
-
-/* Allocates a transfer with `room` bytes after it. */
-static inline struct transfer *transfer_new(size_t room)
-{
-    struct transfer *transfer = memory_new(sizeof *transfer + room);
-    memset(transfer, 0, offsetof(struct transfer, exchange.headers));
-    transfer->bytes = sizeof *transfer + room;
-    return transfer;
-}
 
 #endif

@@ -38,42 +38,133 @@ struct sweep {
     /* Connections that hold so much are closed; SIZE_MAX: there is enough memory. */
     size_t input_share;
     size_t answer_share;
-    size_t input_bytes; /* The sweep has counted so much input so far. */
+    size_t excess_bytes; /* So much input has to go. */
+    size_t input_bytes;  /* The sweep has counted so much input so far. */
     size_t answer_bytes;
 };
 
 void connection_cut(struct connection *connection)
 {
+    /* Connecting to no address resets a connection. */
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     connection->is_cut = true;
-    shutdown(connection->fd, SHUT_RDWR);
+    if (!connection->unframed || connect(connection->fd, &nowhere, sizeof nowhere) != 0)
+        shutdown(connection->fd, SHUT_RDWR);
 }
 
-/* Returns whether the client has had too long to read an answer. */
-static bool has_overdue_answer(struct connection *connection, struct sweep *sweep)
+/* ---- Answers ---- */
+
+static void log_cut(struct connection *connection, size_t bytes, bool crowds, uint64_t now_ms)
+{
+    static const struct log_rate rate = {.lines = 10, .window_ms = 10000};
+    uint64_t silenced;
+    if (log_throttle_allows(&connection->worker->cut_lines, &rate, 1, now_ms, &silenced))
+        LOG_INFO("http", "an answer is broken off", FIELD_U64("bytes", bytes),
+                 FIELD_TEXT("reason", crowds ? "Too many large answers are unread."
+                                             : "The client did not read it in time."),
+                 FIELD_U64("not_logged_before", silenced));
+}
+
+static bool is_overdue(const struct transfer *transfer, const struct sweep *sweep)
+{
+    return (transfer->exchange.abandoned && !transfer->is_reset) ||
+           timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms, sweep->now_ms,
+                            transfer->is_reset ? 0 : transfer->exchange.content.length);
+}
+
+/* Returns the size of the answers that wait for the client. */
+static size_t measure_answers(struct connection *connection, const struct sweep *sweep)
 {
     struct transfer *transfer;
     size_t bytes = 0;
-    bool late = false, waited = false;
     LIST_FOREACH(transfer, &connection->transfers, link)
     {
-        sweep->input_bytes += transfer->bytes;
+        if (transfer->away)
+            continue;
+        if (transfer->since_ms == 0)
+            transfer->since_ms = sweep->now_ms;
+        bytes += transfer->exchange.content.length;
+    }
+    return bytes;
+}
+
+/* Breaks off the answers that the client has had too long to read. Returns false if the socket
+ * takes not even that. */
+static bool cut_overdue_answers(struct connection *connection, struct sweep *sweep)
+{
+    struct transfer *transfer, *next;
+    size_t bytes = measure_answers(connection, sweep);
+    sweep->answer_bytes += bytes;
+    LIST_FOREACH_SAFE(transfer, &connection->transfers, link, next)
+    {
         if (transfer->away)
             continue;
         size_t length = transfer->exchange.content.length;
-        if (transfer->since_ms == 0)
-            transfer->since_ms = sweep->now_ms;
-        bytes += length;
-        waited |= sweep->now_ms - transfer->since_ms >= ANSWER_MS;
-        late |=
-            transfer->exchange.abandoned ||
-            timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms, sweep->now_ms, length);
+        bool crowds = bytes >= sweep->answer_share && !transfer->is_reset &&
+                      sweep->now_ms - transfer->since_ms >= ANSWER_MS;
+        if (!crowds && !is_overdue(transfer, sweep))
+            continue;
+        if (transfer->is_reset)
+            return false;
+        if (!transfer->exchange.abandoned)
+            log_cut(connection, length, crowds, sweep->now_ms);
+        transfer->is_reset = true;
+        transfer->since_ms = sweep->now_ms;
+        connection->protocol->cut(transfer);
     }
-    sweep->answer_bytes += bytes;
-    if (late || !waited || bytes < sweep->answer_share)
-        return late;
-    LOG_INFO("http", "connection cut", FIELD_U64("bytes", bytes),
-             FIELD_TEXT("reason", "Too many large answers are unread."));
     return true;
+}
+
+/* ---- Requests that are arriving ---- */
+
+struct input {
+    struct connection *connection;
+    struct sweep *sweep;
+    bool waits;     /* A request is not complete. */
+    bool receiving; /* It is the client's turn to send. */
+    size_t bytes;
+    size_t memory;
+    bool untold; /* A request was to be refused, but its client cannot be told. */
+};
+
+/* Until the handler gets a request, its `data` says when a sweep first saw it. */
+static void measure_arrival(const h2o_arrival_t *arrival, void *context)
+{
+    struct input *input = context;
+    h2o_req_t *request = arrival->req;
+    if (request->data == NULL) {
+        request->data = h2o_mem_alloc_pool(&request->pool, sizeof(uint64_t));
+        *(uint64_t *)request->data = input->sweep->now_ms;
+    }
+    input->waits = true;
+    input->receiving |= !arrival->is_blocked;
+    input->bytes += arrival->bytes;
+    input->memory += arrival->memory;
+}
+
+static void refuse(struct input *input, const h2o_arrival_t *arrival, int status, const char *fault)
+{
+    input->untold |= input->connection->protocol->refuse(arrival->req, status, fault) != 0;
+}
+
+/* The streams of a connection share its rate. One that has just begun is not to blame. */
+static void refuse_if_slow(const h2o_arrival_t *arrival, void *context)
+{
+    struct input *input = context;
+    const struct sweep *sweep = input->sweep;
+    uint64_t since_ms = *(const uint64_t *)arrival->req->data;
+    if (!arrival->is_blocked && sweep->now_ms - since_ms >= sweep->timeouts.grace_ms)
+        refuse(input, arrival, 408, "The request did not arrive fast enough.");
+}
+
+static void refuse_if_in_excess(const h2o_arrival_t *arrival, void *context)
+{
+    struct input *input = context;
+    size_t *excess = &input->sweep->excess_bytes;
+    if (*excess == 0)
+        return;
+    *excess -= arrival->memory < *excess ? arrival->memory : *excess;
+    refuse(input, arrival, 503, "Too many large requests at once.");
 }
 
 /* Notes since when the connection has had this activity. A new request restarts the time, even with
@@ -104,29 +195,31 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
     const struct protocol *protocol = connection->protocol;
     if (connection->drain_until_ms != 0)
         return sweep->now_ms >= connection->drain_until_ms;
-    if (connection->closing)
-        return true;
     if (protocol == NULL) /* The TLS handshake is still in progress. */
         return timeouts_expired(&sweep->timeouts, RECEIVING, connection->since_ms, sweep->now_ms,
                                 0);
-    if (has_overdue_answer(connection, sweep))
+    h2o_conn_t *conn = connection_h2o(connection);
+    if (conn == NULL || (protocol->is_closing != NULL && protocol->is_closing(conn)) ||
+        !cut_overdue_answers(connection, sweep))
         return true;
-    struct input input = protocol->measure(connection);
-    bool busy = !LIST_EMPTY(&connection->transfers);
-    enum activity activity = input.arriving ? RECEIVING : busy ? WAITING : IDLE;
-    sweep->input_bytes += input.capacity;
+    struct input input = {.connection = connection, .sweep = sweep};
+    protocol->each_arrival(connection, measure_arrival, &input);
+    bool busy = input.waits || !LIST_EMPTY(&connection->transfers);
+    enum activity activity = input.receiving ? RECEIVING : busy ? WAITING : IDLE;
+    const h2o_buffer_t *unread = connection->socket->input;
+    /* HTTP/1.1 has its request there. */
+    size_t memory = input.waits || unread->size == 0 ? input.memory : unread->capacity;
+    sweep->input_bytes += memory + connection->held_bytes;
     observe(connection, activity, sweep->now_ms);
     bool late = timeouts_expired(&sweep->timeouts, activity, connection->since_ms, sweep->now_ms,
                                  input.bytes);
-    if (connection->ended && input.reads)
-        return true;
     if (activity == RECEIVING && !is_steady(connection, input.bytes, sweep) && late)
-        return !protocol->refuse(connection, 408, "The request did not arrive fast enough.");
-    if (activity == RECEIVING && input.capacity >= sweep->input_share)
-        return !protocol->refuse(connection, 503, "Too many large requests at once.");
-    if (activity == IDLE && (late || sweep->closes || connection->leaving))
-        protocol->end(connection);
-    return false;
+        protocol->each_arrival(connection, refuse_if_slow, &input);
+    else if (input.memory >= sweep->input_share)
+        protocol->each_arrival(connection, refuse_if_in_excess, &input);
+    if ((activity == IDLE && (late || sweep->closes)) || connection->leaving != STAYING)
+        protocol->leave(connection, sweep->now_ms);
+    return input.untold;
 }
 
 static size_t share_of(size_t total, size_t most, uint32_t connection_count)
@@ -139,12 +232,14 @@ static struct sweep sweep_begin(const struct worker_common *common)
     const struct threads_options *options = &common->options;
     uint32_t count = common->connection_count;
     uint64_t deadline_ms = common->deadline_ms;
+    size_t input_bytes = common->input_bytes;
     size_t input_max = options->body_bytes_max > INPUT_BYTES_MAX / 4 ? 4 * options->body_bytes_max
                                                                      : INPUT_BYTES_MAX;
     struct sweep sweep = {.now_ms = clock_ms(),
                           .timeouts = options->timeouts,
                           .closes = deadline_ms != 0,
-                          .input_share = share_of(common->input_bytes, input_max, count),
+                          .input_share = share_of(input_bytes, input_max, count),
+                          .excess_bytes = input_bytes > input_max ? input_bytes - input_max : 0,
                           .answer_share =
                               share_of(common->answer_bytes, options->answers_bytes_max, count)};
     sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + FLUSH_MS;

@@ -1,28 +1,36 @@
-"""The API over HTTP/2: the same answers and refusals as over HTTP/1.1, and the bounds that
-h2o lacks."""
+"""The API over HTTP/2: the same answers and refusals as over HTTP/1.1, and what the patches
+of h2o add."""
 
+import base64
 import json
 import random
+import re
 import signal
 import socket
 import ssl
 import struct
 import subprocess
+import time
+from pathlib import Path
 
 import h2.config
 import h2.connection
 import h2.errors
 import h2.events
+import h2.settings
 import hpack
 import pytest
 
 from certificates import Authority, client_context
+from marks import release_only
 from node import wait_until
 
 BODY_MAX = 300_000
-UNANSWERED_MAX = 200
+UNANSWERED_MAX = 2048
+MIB = 2**20
+PAGES = 'postoffice_http_requests_total{method="GET",route="/app.css",'
 JSON = [("content-type", "application/json")]
-DATA, HEADERS, RST_STREAM, WINDOW_UPDATE = 0, 1, 3, 8
+DATA, HEADERS, PRIORITY, RST_STREAM, WINDOW_UPDATE = 0, 1, 2, 3, 8
 END_STREAM, END_HEADERS = 1, 4
 CALM = h2.errors.ErrorCodes.ENHANCE_YOUR_CALM
 
@@ -40,18 +48,25 @@ class Answer:
 
 
 class Client:
-    def __init__(self, node, authority):
+    def __init__(self, node, authority, **settings):
         context = client_context(authority)
         context.set_alpn_protocols(["h2"])
         plain = socket.create_connection(("127.0.0.1", node.port), timeout=60)
         self.socket = context.wrap_socket(plain, server_hostname="127.0.0.1")
         self.host = f"127.0.0.1:{node.port}"
         self.h2 = h2.connection.H2Connection(
-            h2.config.H2Configuration(header_encoding="utf-8", validate_outbound_headers=False)
+            h2.config.H2Configuration(
+                header_encoding="utf-8",
+                validate_outbound_headers=False,
+                normalize_outbound_headers=False,
+            )
         )
         self.answers, self.goaways, self.closed = {}, [], False
         self.unread = b""
         self.h2.initiate_connection()
+        codes = h2.settings.SettingCodes
+        self.h2.update_settings({codes[name.upper()]: value for name, value in settings.items()})
+        self.unacknowledged = set()  # These streams get no new window.
         self.flush()
 
     def flush(self):
@@ -102,7 +117,8 @@ class Client:
                 answer.headers = dict(event.headers)
             elif isinstance(event, h2.events.DataReceived):
                 answer.body += event.data
-                self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                if event.stream_id not in self.unacknowledged:
+                    self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
             elif isinstance(event, h2.events.StreamEnded):
                 answer.ended = True
             elif isinstance(event, h2.events.StreamReset):
@@ -119,6 +135,10 @@ class Client:
         if body is not None:
             self.upload(stream, body)
         return self.answer(stream)
+
+    def sync(self):
+        """Returns when the node has read all that was sent, and its frames so far have come."""
+        assert self.ask("HEAD", "/livez").status == 200
 
     def last_error(self):
         """Reads past the library to the end; returns the error code of the last GOAWAY."""
@@ -165,6 +185,14 @@ def start(new_node, authority):
 def metric(node, start):
     lines = node.get("/metrics").body.decode().splitlines()
     return sum(float(line.split()[-1]) for line in lines if line.startswith(start))
+
+
+def negotiate(node, authority, protocols):
+    context = client_context(authority)
+    context.set_alpn_protocols(protocols)
+    with socket.create_connection(("127.0.0.1", node.port), timeout=60) as plain:
+        with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
+            return connection.selected_alpn_protocol()
 
 
 def follows(client):
@@ -238,9 +266,184 @@ def test_refusals_have_their_reason(start, authority):
     cookies = [("cookie", f"c{number}=1") for number in range(150)]
     assert client.ask("GET", "/livez", cookies).status == 200
 
+
+def test_a_large_body_is_refused_before_it_is_sent(start, authority):
+    """A client may stop, or send the rest before it reads."""
+    client = Client(start(), authority)
+    for more in ([("expect", "100-continue")], []):
+        headers = [*JSON, ("content-length", str(4 * MIB)), *more]
+        stream = client.begin("POST", "/api/messages", headers, ends=False)
+        assert client.answer(stream).status == 413
+        client.upload(stream, b" " * 4 * MIB)
+        client.sync()
+        assert client.answers[stream].reset is None
+
+
+def test_a_bad_field_spoils_only_its_request(start, authority):
+    client = Client(start(), authority)
+    for fields, cause in [
+        ([("connection", "close")], "not allowed in HTTP/2"),
+        ([("content-length", "0x1")], "not a number"),
+        ([("content-length", "0"), ("content-length", "0")], "more than once"),
+        ([("", "y")], "name has a character"),
+        ([("x-own", "a\nb")], "not allowed"),
+    ]:
+        assert cause in client.ask("GET", "/livez", fields).json()["detail"]
+    # The name of the last one is in the table, and was sound.
+    assert client.ask("GET", "/livez", [("x-own", "b")]).status == 200
+
+
+def test_host_stands_for_a_missing_authority(start, authority):
+    client = Client(start(), authority)
+    client.head = lambda method, path: [(":method", method), (":scheme", "https"), (":path", path)]
+    assert client.ask("GET", "/api/topics", [("host", client.host)]).status == 200
+    assert client.ask("GET", "/api/topics").status == 400
+
+
+def test_trailers_are_no_headers(start, authority):
+    client = Client(start(), authority)
+    stream = client.begin("POST", "/api/messages", JSON, ends=False)
+    client.upload(stream, message(1), ends=False)
+    trailers = [("x-request-id", "late"), ("x-long", "é" * 10_000)]
+    client.h2.send_headers(stream, trailers, end_stream=True)
+    answer = client.answer(stream)
+    assert answer.status == 201 and answer.headers["x-request-id"] != "late"
+    # Those of a stream that the node has reset still fill the table.
+    stream = client.begin("POST", "/api/messages", [("content-length", "1")], ends=False)
+    client.h2.send_data(stream, b"more")
+    client.h2.send_headers(stream, [("x-request-id", "kept")], end_stream=True)
+    assert client.answer(stream).reset == h2.errors.ErrorCodes.PROTOCOL_ERROR
+    assert client.ask("GET", "/livez", [("x-request-id", "kept")]).headers["x-request-id"] == "kept"
+
+
+@pytest.mark.parametrize("size", [0, 100])
+def test_a_small_header_table_is_obeyed(start, authority, size):
+    client = Client(start(), authority, header_table_size=size)
+    for number in range(3):
+        headers = [*JSON, ("expect", "100-continue")]
+        assert client.ask("POST", "/api/messages", headers, message(number)).status == 201
+
+
+def test_a_window_may_grow_after_the_end_of_its_answer(start, authority):
+    """The socket is full, so some answers have ended but are not written when their updates come."""
+    node = start()
+    size = len(node.get("/app.css").body)
+    client = Client(node, authority, initial_window_size=size)
+    client.h2.increment_flow_control_window(2**30)
+    client.sync()
+    answered = metric(node, PAGES)
+    streams = [client.begin("GET", "/app.css") for _ in range(12 * MIB // size)]
+    client.flush()
+    wait_until(lambda: metric(node, PAGES) == answered + len(streams), "all are answered")
+    time.sleep(0.5)
+    client.socket.sendall(b"".join(frame(WINDOW_UPDATE, 0, one, b"\0\0\0\1") for one in streams))
+    client.unacknowledged = set(streams)
+    assert all(len(client.answer(stream).body) == size for stream in streams)
+
+
+def test_unused_features_are_ignored(start, authority):
+    node = start()
+    client = Client(node, authority)
     client.socket.sendall(frame(0x10, 0, 0, b"u=1") + frame(0xEE, 0, 1))
-    assert client.ask("GET", "/livez").status == 200
-    assert "skipping frame" not in node.log()
+    for stream in range(1001, 2001, 2):
+        client.socket.sendall(frame(PRIORITY, 0, stream, struct.pack("!IB", stream - 2, 1)))
+    assert client.ask("GET", "/livez", [("cache-digest", "AeLA; reset")]).status == 200
+    assert client.ask("GET", "/a/%2e%2e%2f../%2e%2e").status == 404
+    assert all(line.startswith("20") for line in node.log().splitlines())
+
+
+def test_a_thousand_streams_at_once(start, authority):
+    node = start()
+    client = Client(node, authority)
+    streams = [client.begin("POST", "/api/messages", JSON, ends=False) for _ in range(1000)]
+    client.sync()
+    for stream in streams:
+        client.upload(stream, message(stream))
+    assert len({client.answer(stream).json()["id"] for stream in streams}) == 1000
+
+
+def test_large_headers_of_many_streams_are_refused(start, authority):
+    client = Client(start(), authority)
+    fields = [("x", "y" * 3000)] * 90
+    streams = [client.begin("POST", "/api/messages", fields, ends=False) for _ in range(40)]
+    assert client.answer(streams[-1]).reset == h2.errors.ErrorCodes.REFUSED_STREAM
+    client.h2.reset_stream(streams[0])
+    client.sync()
+
+
+def send_in_turns(client, streams, size, ends=True):
+    """Sends blanks on all streams at once, as far as their windows allow. Returns the most bytes
+    that were unanswered at a time."""
+    left, most = dict.fromkeys(streams, size), 0
+
+    def room(stream):
+        return left[stream] and min(left[stream], client.h2.local_flow_control_window(stream), 16384)
+
+    while any(left.values()):
+        if not any(map(room, streams)):
+            client.sync()
+            if not ends and not any(map(room, streams)):
+                break
+        for stream in streams:
+            while part := room(stream):
+                left[stream] -= part
+                client.h2.send_data(stream, b" " * part, end_stream=ends and not left[stream])
+                client.flush()
+        most = max(most, sum(size - left[one] for one in streams if not client.answers[one].ended))
+    return most
+
+
+@pytest.mark.parametrize("announced", [True, False])
+def test_large_uploads_take_turns(start, authority, announced):
+    size = 5 * MIB
+    client = Client(start(f"--max-body-bytes={size}"), authority)
+    length = [("content-length", str(size))] if announced else []
+    streams = [client.begin("POST", "/api/topics", JSON + length, ends=False) for _ in range(12)]
+    assert send_in_turns(client, streams, size) < 16 * MIB + size + 12 * 65536
+    assert {client.answer(stream).status for stream in streams} == {400}  # Blanks are no JSON.
+
+
+def test_a_window_is_binding(start, authority):
+    client = Client(start("--max-body-bytes=16MiB"), authority)
+    length = [("content-length", str(16 * MIB))]
+    streams = [client.begin("POST", "/api/topics", length, ends=False) for _ in range(3)]
+    for stream in streams:
+        client.upload(stream, b" " * 65535, ends=False)
+    client.sync()
+    client.socket.sendall(frame(DATA, 0, streams[-1], b" "))
+    assert client.answer(streams[-1]).reset == h2.errors.ErrorCodes.FLOW_CONTROL_ERROR
+
+
+@release_only
+def test_a_connection_without_a_token_takes_bounded_memory(start, authority):
+    """The figure of docs/security.md."""
+    node = start("--max-body-bytes=16MiB")
+
+    def peak():
+        status = Path(f"/proc/{node.process.pid}/status").read_text()
+        return int(re.search(r"VmHWM:\s+(\d+)", status)[1]) * 1024
+
+    before = peak()
+    client = Client(node, authority)
+    digest = base64.urlsafe_b64encode(b"\xf8\x3f" + b"\xff" * 600).decode()
+    fields = [("cache-digest", digest), *[("x", "")] * 150]
+    streams = [client.begin("POST", "/livez", [fields[0]] * 900, ends=False) for _ in range(4)]
+    streams += [client.begin("POST", "/livez", fields[1:], ends=False) for _ in range(1000)]
+    client.sync()
+    assert send_in_turns(client, streams, 16 * MIB, ends=False) > 64 * MIB
+    assert peak() - before < 200 * MIB
+
+
+def test_an_unread_answer_ends_only_its_stream(start, authority):
+    node = start()
+    client = Client(node, authority, initial_window_size=500)
+    unread = client.begin("GET", "/metrics", [("accept-encoding", "gzip")])
+    client.unacknowledged.add(unread)
+    while client.answers[unread].reset is None:
+        assert client.ask("POST", "/api/messages", JSON, message(1)).status == 201
+        time.sleep(0.2)
+    client.sync()
+    assert "an answer is broken off" in node.log()
 
 
 @pytest.mark.parametrize(
@@ -256,26 +459,27 @@ def test_requests_that_are_reset_count(start, authority, reset):
     series = 'postoffice_http_requests_total{method="GET",route="/api/topics",'
 
     def begin_and_reset(client, count):
+        """The node is stopped meanwhile, so that all arrive together."""
         encoder = hpack.Encoder()
-        client.socket.sendall(
-            b"".join(
-                frame(
-                    HEADERS,
-                    END_STREAM | END_HEADERS,
-                    stream,
-                    encoder.encode(client.head("GET", "/api/topics")),
-                )
-                + reset(stream)
-                for stream in range(1, 2 * count, 2)
-            )
+        frames = b"".join(
+            frame(HEADERS, END_STREAM | END_HEADERS, stream, encoder.encode(head)) + reset(stream)
+            for stream in range(3, 3 + 2 * count, 2)
         )
+        client.sync()
+        client.flush()
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            client.socket.sendall(frames)
+        finally:
+            node.process.send_signal(signal.SIGCONT)
 
     modest = Client(node, authority)
+    head = modest.head("GET", "/api/topics")
     begin_and_reset(modest, UNANSWERED_MAX)
     wait_until(lambda: metric(node, series) == UNANSWERED_MAX, "all have ended")
     assert metric(node, "postoffice_http_connections ") >= 2
     client = Client(node, authority)
-    begin_and_reset(client, 500)  # They fit one record of TLS, and so arrive together.
+    begin_and_reset(client, UNANSWERED_MAX + 100)
     assert client.last_error() == CALM
     wait_until(lambda: metric(node, series) > 2 * UNANSWERED_MAX, "all have ended")
     assert metric(node, series) == 2 * UNANSWERED_MAX + 1
@@ -339,6 +543,30 @@ def test_a_stop_lets_an_upload_end(start, authority):
     assert node.process.wait(60) == 0
 
 
+def test_a_stop_passes_on_no_request_before_goaway_is_seen(start, authority):
+    """Java 17 fails all that it has open at GOAWAY. Other clients go on."""
+    node = start("--shutdown-delay-seconds=60")
+    java, other = Client(node, authority), Client(node, authority)
+    java.sync()
+    other.sync()
+    node.process.send_signal(signal.SIGTERM)
+    wait_until(lambda: node.get("/readyz").status == 503, "it is stopping")
+    assert java.ask("POST", "/api/messages", JSON, message(1)).status == 201
+    late = java.begin("POST", "/api/messages", JSON, ends=False)
+    java.upload(late, message(2))
+    while not java.goaways:
+        java.read()
+    java.socket.close()
+    assert java.goaways == [(2**31 - 1, 0)] and not java.answers[late].headers
+    for number in range(2):
+        assert other.ask("POST", "/api/messages", JSON, message(number)).status == 201
+    assert other.last_error() == 0
+    assert node.get("/api/topics/t").json()["data"]["messages"] == 3
+    assert negotiate(node, authority, ["h2", "http/1.1"]) == "http/1.1"
+    assert negotiate(node, authority, ["h2"]) == "h2"
+    node.kill()
+
+
 def test_what_comes_after_the_end_of_tls_is_not_kept(start, authority):
     node = start()
     plain = socket.create_connection(("127.0.0.1", node.port), timeout=60)
@@ -350,13 +578,10 @@ def test_what_comes_after_the_end_of_tls_is_not_kept(start, authority):
     with pytest.raises(ssl.SSLWantReadError):
         sealed.unwrap()
     second.settimeout(30)
-    assert second.recv(1000) == b""
+    while second.recv(1000):  # The node ends TLS, too.
+        pass
 
 
 @pytest.mark.parametrize("flags, chosen", [([], "h2"), (["--no-http2"], "http/1.1")])
 def test_it_can_be_switched_off(start, authority, flags, chosen):
-    context = client_context(authority)
-    context.set_alpn_protocols(["http/1.1", "h2"])
-    with socket.create_connection(("127.0.0.1", start(*flags).port), timeout=60) as plain:
-        with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
-            assert connection.selected_alpn_protocol() == chosen
+    assert negotiate(start(*flags), authority, ["http/1.1", "h2"]) == chosen

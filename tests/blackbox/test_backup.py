@@ -6,6 +6,7 @@ import json
 import os
 import re
 import signal
+import socket
 import stat
 import struct
 import subprocess
@@ -253,6 +254,24 @@ def test_a_shutdown_ends_it(node):
     with pytest.raises(http.client.IncompleteRead):
         answer.read()
     connection.close()
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL])
+def test_over_http_1_0_a_backup_that_breaks_off_ends_with_a_reset(node, how):
+    """nginx speaks it by default. There the end of the connection ends the answer."""
+    node.topic()
+    fill(node, 20_000)
+
+    def download(meanwhile):
+        with socket.create_connection((node.host, node.port), timeout=60) as connection:
+            connection.sendall(b"GET /api/backup HTTP/1.0\r\n\r\n")
+            assert connection.recv(12) == b"HTTP/1.1 200"
+            meanwhile()
+            return len(connection.makefile("rb").read())
+
+    assert download(lambda: None) > 20_000 * len(PAYLOAD)
+    with pytest.raises(ConnectionResetError):
+        download(lambda: (node.process.send_signal(how), node.wait_exit()))
 
 
 def test_progress_on_a_terminal(node, tmp_path):

@@ -22,6 +22,7 @@ endforeach()
 
 target_link_libraries(fuzz_file PRIVATE cli)
 target_link_libraries(fuzz_texts PRIVATE state)
-target_sources(fuzz_request PRIVATE
-    ${CMAKE_SOURCE_DIR}/tests/unit/http/fake_backend.c)
+foreach(name request http1 http2)
+    target_sources(fuzz_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/http/fake_backend.c)
+endforeach()
 target_link_libraries(fuzz_access PRIVATE access PkgConfig::OPENSSL)

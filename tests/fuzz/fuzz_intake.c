@@ -1,12 +1,12 @@
 /* What a client sends to an HTTP thread: the same requests in one piece and in many, and the first
- * head as another parser reads it. */
+ * request as the other parser reads it, that of `postoffice listen`. */
 #include "fuzz.h"
 
 #include "base/logger.h"
 #include "http/threads.h"
+#include "http/wire/chunked.h"
 
 #include <linux/sockios.h>
-#include <picohttpparser.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -20,26 +20,43 @@ static struct http_threads *threads;
 static struct slice sent;   /* By the client of the moment. */
 static struct encoder seen; /* Its requests. */
 
-/* picohttpparser's own function: the program has one of that name, too. */
-__typeof__(phr_parse_request) pico_parse_request;
-
-static void compare_head(struct slice bytes, const struct exchange *exchange)
+static void compare_body(const struct head *head, struct slice bytes, struct slice body)
 {
-    static struct phr_header headers[HEAD_FIELDS_MAX];
-    const char *method, *path;
-    size_t method_length, path_length, count = HEAD_FIELDS_MAX;
-    size_t skipped = head_skip(bytes);
-    int minor;
-    FUZZ_CHECK(pico_parse_request((const char *)bytes.data + skipped, bytes.length - skipped,
-                                  &method, &method_length, &path, &path_length, &minor, headers,
-                                  &count, 0) > 0);
-    FUZZ_CHECK(slice_equal(exchange->method, slice_of(method, method_length)));
-    FUZZ_CHECK(slice_equal(exchange->target, slice_of(path, path_length)));
-    FUZZ_CHECK(exchange->old == (minor == 0));
-    FUZZ_CHECK(exchange->field_count == count);
-    for (size_t i = 0; i < count; i++)
-        FUZZ_CHECK(
-            slice_equal(exchange->fields[i].name, slice_of(headers[i].name, headers[i].name_len)));
+    struct chunked chunked = {0};
+    size_t length = bytes.length;
+    char *copy = (char *)fuzz_copy(bytes);
+    /* It is stricter in one point: a line has at most 1,024 bytes. */
+    bool read = !head->chunked || chunked_decode(&chunked, copy, &length) >= 0;
+    FUZZ_CHECK(read || bytes.length > 1024);
+    FUZZ_CHECK(head->body_bytes <= length);
+    FUZZ_CHECK(!read ||
+               slice_equal(body, slice_of(copy, head->chunked ? length : head->body_bytes)));
+    free(copy);
+}
+
+static void compare(struct slice bytes, const struct exchange *exchange)
+{
+    static struct head head;
+    const char *fault;
+    size_t searched = 0;
+    bytes = slice_after(bytes, head_skip(bytes));
+    size_t length = head_length(bytes, &searched);
+    FUZZ_CHECK(length > 0);
+    int status = head_read(slice_of(bytes.data, length), &head, &fault);
+    /* h2o reads only the last Expect. */
+    FUZZ_CHECK(status == 0 || status == 417);
+    FUZZ_CHECK(slice_equal(exchange->method, head.method));
+    FUZZ_CHECK(slice_equal(exchange->target, head.target));
+    FUZZ_CHECK(exchange->old == head.old);
+    for (uint32_t i = 0; i < exchange->field_count; i++) {
+        bool found = false;
+        for (uint32_t k = 0; k < head.field_count; k++)
+            found |= slice_equal_ignoring_case(exchange->fields[i].name, head.fields[k].name) &&
+                     slice_equal(exchange->fields[i].value, head.fields[k].value);
+        FUZZ_CHECK(found);
+    }
+    if (status == 0)
+        compare_body(&head, slice_after(bytes, length), exchange->body);
 }
 
 static void on_arrived(void *context, struct exchange *exchange)
@@ -48,16 +65,17 @@ static void on_arrived(void *context, struct exchange *exchange)
     (void)context;
     FUZZ_CHECK(exchange->refusal == 0 || exchange->fault != NULL);
     FUZZ_CHECK(exchange->body.length <= BODY_MAX);
-    if (seen.length == 0 && exchange->refusal == 0)
-        compare_head(sent, exchange);
-    /* A large body may be found broken, or too large, whichever comes first. */
-    encoder_u8(&seen, exchange->refusal == 0);
-    encoder_string(&seen, exchange->method);
-    encoder_string(&seen, exchange->target);
-    encoder_u32(&seen, exchange->field_count);
-    for (uint32_t i = 0; i < exchange->field_count; i++)
-        encoder_string(&seen, exchange->fields[i].value);
-    encoder_string(&seen, exchange->body);
+    /* What is wrong may be found before its end has come, or after it. */
+    if (exchange->refusal == 0) {
+        if (seen.length == 0)
+            compare(sent, exchange);
+        encoder_string(&seen, exchange->method);
+        encoder_string(&seen, exchange->target);
+        encoder_u32(&seen, exchange->field_count);
+        for (uint32_t i = 0; i < exchange->field_count; i++)
+            encoder_string(&seen, exchange->fields[i].value);
+        encoder_string(&seen, exchange->body);
+    }
     exchange->status = 204;
     exchange_send(exchange, EXCHANGE_ANSWER, &nothing);
 }

@@ -25,8 +25,12 @@ static void expect_status(const char *text, int status)
 static void test_chunk_sizes(void **state)
 {
     (void)state;
-    static const char *const chunks[] = {"2g\r\n{}\r\n0\r\n\r\n", "0x2\r\n{}\r\n0\r\n\r\n",
-                                         "2\n{}\r\n0\r\n\r\n"};
+    static const char *const chunks[] = {
+        "30g\r\n" MESSAGE "\r\n0\r\n\r\n",     "0x30\r\n" MESSAGE "\r\n0\r\n\r\n",
+        "30\n" MESSAGE "\r\n0\r\n\r\n",        "30 \r\n" MESSAGE "\r\n0\r\n\r\n",
+        "30;a\rb\r\n" MESSAGE "\r\n0\r\n\r\n", "30\r\n" MESSAGE "\n0\r\n\r\n",
+        "30\r\n" MESSAGE "\r\r\n0\r\n\r\n",    "30\r\n" MESSAGE "\r\n0\r\na: b\n\r\n",
+        "30\r\n" MESSAGE "\r\n0\r\n\n"};
     for (size_t i = 0; i < sizeof chunks / sizeof *chunks; i++) {
         char text[256];
         snprintf(text, sizeof text, POST "Transfer-Encoding: chunked\r\n\r\n%s", chunks[i]);
@@ -38,9 +42,11 @@ static void test_doubts(void **state)
 {
     (void)state;
     expect_status(POST "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n"
-                       "0\r\n\r\n",
+                       "30\r\n" MESSAGE "\r\n0\r\n\r\n",
                   400);
-    expect_status(POST "Content-Length: 2\r\nContent-Length: 2\r\n\r\n{}", 400);
+    expect_status(POST "Content-Length: 48\r\nContent-Length: 48\r\n\r\n" MESSAGE, 400);
+    expect_status("GET /livez HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400);
+    expect_status("G(T /livez HTTP/1.1\r\nHost: h\r\n\r\n", 400);
     expect_status("GET /livez HTTP/1.1\r\nHost: h\r\nHost: h\r\n\r\n", 400);
     expect_status("GET /livez HTTP/1.1\r\nHost: h\r\nA: b\r\n c\r\n\r\n", 400);
 }
@@ -51,6 +57,7 @@ static void test_habits_of_clients(void **state)
     expect_status(POST "Expect:\r\nTransfer-Encoding: chunked\r\n\r\n"
                        "30 \t;a=b\r\n" MESSAGE "\r\n0\r\n\r\n",
                   201);
+    expect_status("\r\n\r\n\n" POST "Content-Length: 48 \r\n\r\n" MESSAGE, 201);
     expect_status(POST "Transfer-Encoding: gzip, chunked\r\n\r\n", 501);
     expect_status(POST "Transfer-Encoding: chunked, gzip\r\n\r\n", 400);
     int client = client_connect(&house);
@@ -93,6 +100,23 @@ static void test_largest_body(void **state)
     free(text);
 }
 
+/* Java asks for it on a plain connection. */
+static void test_h2c_is_ignored(void **state)
+{
+    (void)state;
+    int client = client_connect(&house);
+    for (int i = 0; i < 2; i++) {
+        char *answer = client_exchange(&house, client,
+                                       "GET /livez HTTP/1.1\r\nHost: h\r\nUpgrade: h2c\r\n"
+                                       "Connection: Upgrade, HTTP2-Settings\r\n"
+                                       "HTTP2-Settings: AAMAAABk\r\n\r\n");
+        assert_int_equal(answer_status(answer), 200);
+        free(answer);
+    }
+    close(client);
+    expect_status("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 400);
+}
+
 static void test_blanks(void **state)
 {
     (void)state;
@@ -117,8 +141,9 @@ int main(void)
 {
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
     const struct CMUnitTest tests[] = {
-        TEST(test_chunk_sizes),  TEST(test_doubts), TEST(test_habits_of_clients),
-        TEST(test_largest_body), TEST(test_blanks), TEST(test_host),
+        TEST(test_chunk_sizes),    TEST(test_doubts), TEST(test_habits_of_clients),
+        TEST(test_largest_body),   TEST(test_blanks), TEST(test_host),
+        TEST(test_h2c_is_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
