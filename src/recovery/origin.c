@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 enum {
     TURN_BYTES = 1024 * 1024, /* Bytes of the answer that are parsed per turn of the loop. */
@@ -102,9 +103,26 @@ static void raise_limit(struct origin *origin)
     origin->limit = limit == ORIGIN_LIST_DEFAULT ? 0 : limit;
 }
 
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+/* Keeps what the host has called deleted in this poll, for the next one. */
+static void keep_claims(struct origin *origin)
+{
+    encoder_close(&origin->claimed);
+    origin->claimed = origin->claiming;
+    origin->claiming = (struct encoder){0};
+    if (origin->claimed.length > 0)
+        qsort(origin->claimed.data, origin->claimed.length / sizeof(uint64_t), sizeof(uint64_t),
+              compare_hashes);
+}
+
 static enum origin_action finish(struct origin *origin, uint64_t now_ms)
 {
     uint32_t asked = asked_for(origin);
+    keep_claims(origin);
     origin->waiting = origin->seen - origin->deleted;
     if (origin->unanswered == UNANSWERED_MAX) {
         char reason[ORIGIN_ERROR_SIZE];
@@ -229,7 +247,8 @@ static enum origin_action next_entry(struct origin *origin, uint64_t now_ms)
             note_kept(origin, "the URL to delete it would be too long");
             continue;
         }
-        if (find_new(origin))
+        origin->is_new = find_new(origin);
+        if (origin->is_new)
             return ORIGIN_PUBLISH;
         if (may_delete(origin))
             return ORIGIN_DELETE;
@@ -261,6 +280,7 @@ enum origin_action origin_poll(struct origin *origin, uint64_t now_ms)
     origin->truncated = false;
     origin->error[0] = '\0';
     origin->answer.length = 0;
+    origin->claiming.length = 0;
     origin->gone_at = 0;
     if (now_ms >= origin->ceiling_ms + CEILING_MS)
         origin->ceiling = 0;
@@ -360,6 +380,27 @@ enum origin_action origin_published(struct origin *origin, uint64_t now_ms)
     return may_delete(origin) ? ORIGIN_DELETE : next_entry(origin, now_ms);
 }
 
+/* Notes that the host calls the entry deleted. Returns whether it has said so in the last poll,
+ * too, as a host does that answers 404 to a URL that it does not know. */
+static bool is_claimed_again(struct origin *origin)
+{
+    uint64_t hash = XXH3_64bits(origin->entry.id.data, origin->entry.id.length);
+    encoder_bytes(&origin->claiming, slice_of(&hash, sizeof hash));
+    return !origin->is_new && origin->claimed.length > 0 &&
+           bsearch(&hash, origin->claimed.data, origin->claimed.length / sizeof hash, sizeof hash,
+                   compare_hashes) != NULL;
+}
+
+static void note_listed_again(struct origin *origin, const struct attempt *attempt)
+{
+    char reason[ORIGIN_ERROR_SIZE];
+    struct slice url = encoder_slice(&origin->url);
+    snprintf(reason, sizeof reason,
+             "it is published, but still listed after the answer %u to DELETE %.*s",
+             attempt->status, (int)path_end(url), url.data);
+    note_kept(origin, reason);
+}
+
 /* An entry that is already gone counts as deleted. After any other answer it stays, and the next
  * poll deletes it without publishing again. */
 enum origin_action origin_deleted(struct origin *origin, const struct attempt *attempt,
@@ -368,7 +409,10 @@ enum origin_action origin_deleted(struct origin *origin, const struct attempt *a
     char why[ORIGIN_ERROR_SIZE / 2];
     char reason[ORIGIN_ERROR_SIZE];
     if (attempt->class == ATTEMPT_OK || attempt->status == 404 || attempt->status == 410) {
-        origin->deleted++;
+        if (is_claimed_again(origin))
+            note_listed_again(origin, attempt);
+        else
+            origin->deleted++;
         return next_entry(origin, now_ms);
     }
     describe(attempt, why, sizeof why);
@@ -399,6 +443,8 @@ void origin_close(struct origin *origin)
     arena_close(&origin->arena);
     arena_close(&origin->keys);
     encoder_close(&origin->url);
+    encoder_close(&origin->claimed);
+    encoder_close(&origin->claiming);
     encoder_close(&origin->answer);
     encoder_close(&origin->gone);
 }

@@ -8,7 +8,7 @@
  * This order neither loses nor duplicates a message: an entry is deleted only when all its messages
  * are committed, and a key is forgotten only when its message cannot come back. An entry with a
  * message that cannot be published stays at the host; its other messages are published once. No
- * entry blocks the later ones, nor does a host that does not answer DELETE.
+ * entry blocks the later ones, nor does a host that does not answer DELETE, or ignores it.
  *
  * Each call returns one action. The caller carries it out, and calls the function that takes its
  * result. Thread: any; plain data. */
@@ -71,6 +71,10 @@ struct origin {
     bool *listed; /* Whether the host still lists known[i]. */
     struct encoder gone;
     size_t gone_at;
+    /* Hashes of the ids that the host has called deleted: in the last poll, and in this one. */
+    struct encoder claimed;
+    struct encoder claiming;
+    bool is_new; /* The entry had messages to publish. */
     uint32_t seen;
     uint32_t deleted;
     uint32_t unanswered; /* DELETEs of this poll that got no answer. */

@@ -33,7 +33,8 @@ struct world {
     enum rule off;
     bool faults;
     bool ignores_limit;
-    uint32_t limit_max; /* The host refuses to list more; 0: it does not. */
+    const struct attempt *pretends; /* The host answers so to DELETE, and keeps the entry. */
+    uint32_t limit_max;             /* The host refuses to list more; 0: it does not. */
     uint32_t bad_percent;
     size_t longest; /* Answer that the leader reads. */
     uint64_t now_ms;
@@ -112,6 +113,8 @@ static const struct attempt *delete (struct world *world)
 {
     uint32_t id;
     assert_int_equal(sscanf(encoder_text(&world->origin.url), "http://app/messages/%u/", &id), 1);
+    if (world->pretends != NULL)
+        return world->pretends;
     if (world->faults && chance(world, 10))
         return &refused;
     world->entries[id].there = false;
@@ -311,6 +314,32 @@ static void test_a_host_that_refuses_long_lists(void **state)
         poll(&world);
     assert_false(world.entries[101].there);
     origin_close(&world.origin);
+}
+
+static void test_entries_that_outlive_their_delete_are_told_and_hide_no_other(void **state)
+{
+    static const struct attempt not_found = {.class = ATTEMPT_HTTP_4XX, .status = 404};
+    static const struct attempt *const answers[] = {&not_found, &answered};
+    static struct world world;
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        world = (struct world){.random = 1, .longest = 200 * 1000, .pretends = answers[i]};
+        elect(&world);
+        while (world.entry_count < 150)
+            arrive(&world);
+        for (int polls = 0; polls < 4; polls++)
+            poll(&world);
+        assert_int_equal(world.now_ms, 2 * ORIGIN_POLL_MS);
+        assert_int_equal(world.entries[149].published[0], 1);
+        assert_int_equal(world.origin.waiting, 150);
+        assert_non_null(strstr(world.origin.last_error, "to DELETE http://app/messages/0/"));
+        world.pretends = NULL;
+        poll(&world);
+        poll(&world);
+        assert_true(is_right(&world));
+        assert_string_equal(world.origin.last_error, "");
+        origin_close(&world.origin);
+    }
 }
 
 static void expect_red(enum rule off)
@@ -514,6 +543,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_message_once),
         cmocka_unit_test(test_a_host_that_refuses_long_lists),
+        cmocka_unit_test(test_entries_that_outlive_their_delete_are_told_and_hide_no_other),
         cmocka_unit_test(test_each_rule_is_needed),
         cmocka_unit_test(test_rubbish_is_told),
         cmocka_unit_test(test_ids_are_parts_of_a_path),
