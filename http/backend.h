@@ -98,6 +98,7 @@ struct backend_publisher_change {
     struct publisher_options options;
     bool gives_active;
     bool active;
+    bool compares; /* Nothing is changed, and the result has `changes`. */
 };
 
 /* This describes an invalid option of a publisher. */
@@ -183,6 +184,7 @@ struct backend_publishers {
     union {
         const struct publisher_page *page;
         const struct attempt *test;
+        const char *changes; /* Names of options, separated by commas. */
         const struct backend_metrics *metrics;
         const struct replay_page *replays; /* `all` has the publishers of those that run. */
     };
@@ -198,6 +200,7 @@ struct backend_messages {
     bool incomplete;           /* The search, or a dry run, ran out of time. */
     uint64_t searched_ms;      /* See storage/search.h. */
     uint64_t matched;          /* A dry run counts all messages, and `all` is a sample. */
+    uint64_t last_id;          /* No later message was counted; 0: none was. */
 
     /* These describe a single message. */
     const uint32_t *replicas; /* These members certainly have it; NULL: that is unknown. */
@@ -511,7 +514,7 @@ struct backend {
     void (*publisher_get)(void *context, uint64_t ticket, enum backend_consistency consistency,
                           uint32_t id);
     /* This and the next three return ERR_STALE if `if_match` does not match. */
-    /* With `if_settled` it returns ERR_CONFLICT if the publisher has a backlog. */
+    /* With `if_settled` it returns ERR_CONFLICT if the publisher has undelivered messages. */
     void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id, bool if_settled,
                              struct slice if_match);
     /* The next four set `publishers` to the publisher as it is afterwards, or return

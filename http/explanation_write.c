@@ -1,5 +1,6 @@
 /* Writes why a message waits at one publisher: the facts from the store, what the leader's delivery
  * adds, and one sentence. */
+#include "http/diagnosis.h"
 #include "http/resources.h"
 #include "storage/model/options.h"
 
@@ -12,6 +13,7 @@ struct explained {
     enum explain_reason reason;
     double paced_per_second;
     uint64_t next_ms;
+    struct diagnosis diagnosis; /* Of the publisher, if the message waits for it. */
 };
 
 /* A queued message of a publisher that is at its rate limit waits for that limit. */
@@ -22,11 +24,21 @@ static struct explained explained_of(const struct backend_result *result, uint32
                                   .facts = &explanation->facts,
                                   .reason = explanation->facts.reason,
                                   .next_ms = explanation->facts.next_attempt_ms};
-    uint64_t limited_ms = result->messages.activities[index].limited_until_ms;
-    if (explained.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
+    const struct publisher_activity *activity = &result->messages.activities[index];
+    enum delivery_state state = explanation->facts.delivery.state;
+    if ((state != DELIVERY_PENDING && state != DELIVERY_RETRYING) ||
+        explained.reason == REASON_IN_FLIGHT)
+        return explained;
+    struct diagnosis diagnosis =
+        diagnose(&explanation->facts.publisher, activity, explanation->now_ms);
+    if (diagnosis_holds(&diagnosis))
+        explained.diagnosis = diagnosis;
+    if (explained.reason == REASON_QUEUED &&
+        (diagnosis.cause == CAUSE_THROTTLED || diagnosis.cause == CAUSE_RATE_LIMIT)) {
         explained.reason = REASON_RATE_LIMITED;
-        explained.next_ms = limited_ms;
-        explained.paced_per_second = result->messages.activities[index].paced_per_second;
+        explained.next_ms = activity->limited_until_ms;
+        explained.paced_per_second =
+            diagnosis.cause == CAUSE_THROTTLED ? activity->paced_per_second : 0;
     }
     return explained;
 }
@@ -154,7 +166,7 @@ static void describe_limited(struct encoder *out, const struct explained *explai
         encoder_print(out, "The publisher sends as fast as its %s allows",
                       publisher_options_rate_name(&explained->facts->publisher.publisher.options));
     }
-    describe_until(out, explained, "; the next message goes", " at ");
+    describe_until(out, explained, "", "; the next message goes at ");
 }
 
 static void describe_reason(struct encoder *out, const struct explained *explained)
@@ -259,6 +271,7 @@ void explanation_write(struct json_writer *json, const struct backend_result *re
     json_member_time(json, "next_attempt_at", explained.next_ms);
     json_write_name(json, "details");
     write_details(json, &explained);
+    diagnosis_write(json, &explained.diagnosis);
     json_write_end(json, '}');
     encoder_close(&text);
 }

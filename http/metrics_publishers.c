@@ -4,6 +4,7 @@
 #include "http/metrics_publishers.h"
 
 #include "base/client_certificate.h"
+#include "http/diagnosis.h"
 #include "http/resources.h"
 
 #include <inttypes.h>
@@ -144,6 +145,23 @@ static void write_in_flight(const struct exposition *exposition)
     }
 }
 
+static void write_diagnoses(const struct exposition *exposition)
+{
+    const struct backend_publishers *publishers = &exposition->result->publishers;
+    write_family(exposition, "diagnosis", "gauge",
+                 "1 for the cause of a publisher's trouble, while it has one.");
+    for (uint32_t i = 0; i < publishers->count; i++) {
+        if (!publishers->activities[i].known)
+            continue;
+        enum cause cause =
+            diagnose(&publishers->all[i], &publishers->activities[i], exposition->now_ms).cause;
+        if (cause == CAUSE_NONE)
+            continue;
+        write_labels(exposition, "diagnosis", i);
+        encoder_print(exposition->out, ",cause=\"%s\"} 1\n", cause_text(cause));
+    }
+}
+
 /* A class without attempts is left out. */
 static void write_classes(const struct exposition *exposition)
 {
@@ -245,6 +263,7 @@ void metrics_write_publishers(struct encoder *out, const struct backend_result *
     write_halted(&exposition);
     write_certificates(&exposition);
     write_in_flight(&exposition);
+    write_diagnoses(&exposition);
     write_classes(&exposition);
     for (size_t i = 0; i < sizeof counters / sizeof *counters; i++)
         write_counter(&exposition, &counters[i]);

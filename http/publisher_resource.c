@@ -3,6 +3,8 @@
 #include "http/publisher_options.h"
 #include "http/publisher_secrets.h"
 #include "http/resources.h"
+
+#include "base/slice_parse.h"
 #include "storage/model/feature_level.h"
 
 /* A secret is shown once, in the answer to the request that has set it. */
@@ -84,24 +86,56 @@ void publisher_get(struct request *request)
                                request->consistency, id);
 }
 
+/* Returns false if it has answered. */
+static bool read_change(struct request *request, struct backend_publisher_change *ret_change)
+{
+    struct problem problem = {0};
+    uint32_t id;
+    if (!request_small_id(request, &id))
+        return false;
+    request_body_publisher_change(request->body, &request->arena, &problem, ret_change);
+    ret_change->if_match = entity_tag_condition(request, &problem);
+    ret_change->id = id;
+    add_faults(request, &ret_change->options, &problem);
+    return !request_failed(request, &problem);
+}
+
 /* The answer shows a secret that the change sets. */
 void publisher_change(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    struct problem problem = {0};
     struct backend_publisher_change change;
-    uint32_t id;
-    if (!request_small_id(request, &id))
+    if (!read_change(request, &change))
         return;
-    request_body_publisher_change(request->body, &request->arena, &problem, &change);
-    change.if_match = entity_tag_condition(request, &problem);
-    add_faults(request, &change.options, &problem);
-    if (request_failed(request, &problem))
-        return;
-    change.id = id;
     bool sets_secret = change.options.secret.length > 0;
     backend->publisher_change(backend->context,
                               request_wait(request, sets_secret ? on_rotated : on_one), &change);
+}
+
+static void on_compared(struct request *request, const struct backend_result *result)
+{
+    struct json_writer json = request_data_begin(request);
+    struct slice names = slice_text(result->publishers.changes);
+    json_write_begin(&json, '{');
+    json_write_name(&json, "changes");
+    json_write_begin(&json, '[');
+    while (names.length > 0) {
+        json_write_text(&json, slice_take_until(&names, ','));
+        (void)slice_take_prefix(&names, " ");
+    }
+    json_write_end(&json, ']');
+    json_write_end(&json, '}');
+    request_data_send(request, &json, 200);
+}
+
+void publisher_compare(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_publisher_change change;
+    if (!read_change(request, &change))
+        return;
+    change.compares = true;
+    backend->publisher_change(backend->context, request_wait(request, on_compared), &change);
 }
 
 static void on_deleted(struct request *request, const struct backend_result *result)

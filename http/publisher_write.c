@@ -1,4 +1,5 @@
 /* Writes a publisher as JSON. */
+#include "http/diagnosis.h"
 #include "http/publisher_options.h"
 #include "http/resources.h"
 
@@ -25,15 +26,6 @@ static uint64_t active_since(const struct publisher_view *view)
 {
     return later(later(view->publisher.created_ms, view->publisher.paused_ms),
                  view->circuit.since_ms);
-}
-
-void pace_describe(struct encoder *out, double per_second)
-{
-    const char *unit = per_second >= 0.95        ? "a second"
-                       : per_second >= 0.95 / 60 ? "a minute"
-                                                 : "an hour";
-    double count = per_second * (per_second >= 0.95 ? 1 : per_second >= 0.95 / 60 ? 60 : 3600);
-    encoder_print(out, "throttled to about %.0f %s", count < 1 ? 1 : count, unit);
 }
 
 static struct state_reason throttled(const struct publisher_view *view,
@@ -175,4 +167,6 @@ void publisher_write(struct json_writer *json, const struct backend_result *resu
     json_member_time(json, "updated_at", view->publisher.updated_ms);
     write_counts(json, &view->counts);
     write_activity(json, activity_of(result, index));
+    struct diagnosis diagnosis = diagnose(view, activity_of(result, index), clock_wall_ms());
+    diagnosis_write(json, &diagnosis);
 }

@@ -151,6 +151,7 @@ static void on_tried(struct request *request, const struct backend_result *resul
     json_write_begin(&json, '{');
     json_member_u64(&json, "matched", result->messages.matched);
     json_member_boolean(&json, "complete", !result->messages.incomplete);
+    json_member_u64_or_null(&json, "last_id", result->messages.last_id);
     json_write_name(&json, "sample");
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < result->messages.count; i++)

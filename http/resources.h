@@ -19,6 +19,7 @@ void topic_delete(struct request *request);
 void publisher_create(struct request *request);
 void publisher_get(struct request *request);
 void publisher_change(struct request *request);
+void publisher_compare(struct request *request);
 void publisher_delete(struct request *request);
 void publisher_pause(struct request *request);
 void publisher_resume(struct request *request);
@@ -103,8 +104,6 @@ void token_write(struct json_writer *json, const struct token *token);
 void token_topics_write(struct json_writer *json, struct slice topics);
 
 /* Writes a member with two decimals (publisher_write.c). */
-/* Appends "throttled to about 10 a second". */
-void pace_describe(struct encoder *out, double per_second);
 void rate_write(struct json_writer *json, const char *name, double rate);
 /* Writes the members of a publisher; with `clear`, also its secret. */
 void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,

@@ -55,6 +55,8 @@ const struct route http_routes[] = {
      SCOPE_PUBLISHER},
     {"GET", "/api/publishers/{id}/errors", publisher_errors, "consistency", false, true, RIGHT_READ,
      SCOPE_PUBLISHER},
+    {"POST", "/api/publishers/{id}/compare", publisher_compare, "", true, true, RIGHT_OPERATE,
+     SCOPE_PUBLISHER},
     {"POST", "/api/publishers/{id}/rotate-secret", publisher_rotate, "", true, true, RIGHT_OPERATE,
      SCOPE_PUBLISHER},
     {"POST", "/api/publishers/{id}/replay", replay_start, "", true, true, RIGHT_OPERATE,

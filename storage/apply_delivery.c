@@ -389,6 +389,7 @@ static int take_over(struct store *store, struct publisher_state *publisher, str
     }
     if (publisher->guarantee == AT_MOST_ONCE) {
         progress->ambiguous += progress->open_count;
+        publisher->flow.since.dead += progress->open_count;
         progress->open_count = 0;
     }
     machine_touch_publisher(store, publisher);
@@ -408,11 +409,20 @@ int apply_takeover(struct store *store, const struct command *command,
         (struct history_row){.type = HISTORY_LEADER, .action = HISTORY_ELECTED, .node_id = node_id},
         error);
     struct publisher_state *publisher;
+    struct encoder ambiguous = {0};
     for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
-        if (publisher->progress.open_count == 0)
+        const struct made_ambiguous open = {id, publisher->progress.open_count};
+        if (open.count == 0)
             continue;
-        result->count += publisher->progress.open_count;
+        result->count += open.count;
+        if (publisher->guarantee == AT_MOST_ONCE)
+            encoder_bytes(&ambiguous, slice_of(&open, sizeof open));
         rc = take_over(store, publisher, error);
     }
+    result->ambiguous_count = (uint32_t)(ambiguous.length / sizeof *result->ambiguous);
+    if (ambiguous.length > 0)
+        result->ambiguous =
+            memcpy(arena_take(&store->arena, ambiguous.length), ambiguous.data, ambiguous.length);
+    encoder_close(&ambiguous);
     return rc;
 }

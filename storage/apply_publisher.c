@@ -1,6 +1,7 @@
 /* Creates, changes, pauses and deletes publishers. */
 #include "storage/apply.h"
 #include "storage/failure.h"
+#include "storage/model/feature_level.h"
 
 enum { PAUSE_REASON_MAX = 255 };
 
@@ -318,6 +319,15 @@ int publisher_drop(struct store *store, struct publisher_state *publisher, struc
     return publisher_remove(store, id, topic->id, &row.options, error);
 }
 
+static bool is_settled(const struct store *store, const struct progress *progress,
+                       const struct topic_state *topic)
+{
+    if (store->level >= FEATURE_LEVEL_ALL_SETTLED &&
+        progress->dead + progress->ambiguous + topic->row.scheduled > 0)
+        return false;
+    return progress_backlog(progress, topic->row.messages) == 0;
+}
+
 int apply_publisher_delete(struct store *store, const struct command *command,
                            struct command_result *result, struct error *error)
 {
@@ -332,7 +342,7 @@ int apply_publisher_delete(struct store *store, const struct command *command,
         return 0;
     }
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
-    if (deletion.if_settled && progress_backlog(&publisher->progress, topic->row.messages) > 0) {
+    if (deletion.if_settled && !is_settled(store, &publisher->progress, topic)) {
         result->code = ERR_CONFLICT;
         return 0;
     }

@@ -49,14 +49,15 @@ static bool is_held(const struct context *context)
 {
     struct explain *explain = context->explain;
     const struct publisher_view *view = &explain->publisher;
-    if (view->publisher.paused) {
+    enum publisher_condition condition = publisher_condition(view, false, context->now_ms);
+    if (condition == PUBLISHER_PAUSED) {
         explain->reason = REASON_PAUSED;
         explain->since_ms = view->publisher.paused_ms;
-    } else if (view->circuit.state == CIRCUIT_OPEN) {
+    } else if (condition == PUBLISHER_CIRCUIT_OPEN) {
         explain->reason = REASON_CIRCUIT_OPEN;
         explain->since_ms = view->circuit.since_ms;
         explain->next_attempt_ms = view->circuit.next_probe_ms;
-    } else if (view->throttled_until_ms > context->now_ms) {
+    } else if (condition == PUBLISHER_THROTTLED) {
         explain->reason = REASON_RETRY_AFTER;
         explain->since_ms = view->counts.last_error_ms;
         explain->next_attempt_ms = view->throttled_until_ms;

@@ -162,8 +162,16 @@ static int results_take(struct arena *arena, uint32_t count, struct command_resu
     return 0;
 }
 
-static int apply_entry(struct store *store, struct slice entry, struct command_result *results,
-                       struct error *error)
+/* Moves what a result points to out of the store's arena, which lasts for one command. */
+static void result_keep(struct command_result *result, struct arena *arena)
+{
+    size_t size = result->ambiguous_count * sizeof *result->ambiguous;
+    if (size > 0)
+        result->ambiguous = memcpy(arena_take(arena, size), result->ambiguous, size);
+}
+
+static int apply_entry(struct store *store, struct slice entry, struct arena *arena,
+                       struct command_result *results, struct error *error)
 {
     struct command command;
     assert(results != NULL);
@@ -172,6 +180,7 @@ static int apply_entry(struct store *store, struct slice entry, struct command_r
         results[i].time_ms = store->global.clock_ms;
         if (rc == 0)
             rc = apply_command(store, &command, &results[i], error);
+        result_keep(&results[i], arena);
         arena_close(&store->arena);
         if (rc != 0)
             return error_wrap(error, rc, "command %u", i);
@@ -262,7 +271,7 @@ int store_apply(struct store *store, uint64_t index, struct slice entry, struct 
     if (rc == 0)
         rc = machine_begin(store, error);
     if (rc == 0)
-        rc = apply_entry(store, entry, results, error);
+        rc = apply_entry(store, entry, arena, results, error);
     if (rc != 0) {
         store->failed = true;
         return error_wrap(error, rc, "apply entry %llu", (unsigned long long)index);

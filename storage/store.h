@@ -38,6 +38,12 @@ int store_read_applied_index(const char *directory, const struct store_options *
 void store_close(struct store *store);
 
 /* The result of one command. */
+/* The deliveries of one publisher that a takeover has made ambiguous. */
+struct made_ambiguous {
+    uint32_t publisher_id;
+    uint32_t count;
+};
+
 struct command_result {
     /* 0, or why nothing was carried out: ERR_NOT_FOUND, ERR_EXISTS, ERR_STALE, ERR_CONFLICT.
      * MESSAGES: ERR_NO_SPACE beyond the topic's max_backlog_bytes. With an idempotency key:
@@ -59,6 +65,9 @@ struct command_result {
     uint32_t dropped;
     /* MESSAGES: their size, if they were refused for it or have made their topic nearly full. */
     uint32_t room_bytes;
+    /* TAKEOVER: by ascending id, in the arena of the results. */
+    uint32_t ambiguous_count;
+    const struct made_ambiguous *ambiguous;
     uint64_t time_ms; /* The log's clock at this command. */
 };
 

@@ -58,6 +58,7 @@ void service_every_second(struct service *service, uint64_t certificate_expires_
 {
     service->certificate_expires_s = certificate_expires_s;
     service_publish_notices(service);
+    service_watch_backlogs(service);
     struct cluster_status cluster = cluster_status(service->parts.cluster);
     sync_time_update(&service->sync_time, clock_ms(),
                      (struct sync_count){.syncs = cluster.syncs, .us = cluster.sync_us_total});

@@ -113,7 +113,7 @@ static void answer(struct service_edit *edit, uint64_t index, const struct comma
         answered.detail = "The topic has publishers, or messages that wait for their time: "
                           "?force=true deletes them too.";
     if (edit->code == ERR_CONFLICT && edit->kind == EDIT_DELETION)
-        answered.detail = "The publisher has messages to deliver.";
+        answered.detail = "The publisher has messages that were not delivered.";
     if (edit->code != 0 || edit->kind == EDIT_TOPIC_DELETION || edit->kind == EDIT_DELETION)
         service_answer(edit->service, &answered);
     else if (edit->kind == EDIT_TOPIC)
@@ -317,6 +317,22 @@ static void start_change(struct service_edit *edit, const struct publisher *publ
         propose_active(edit);
 }
 
+static void start_comparison(struct service_edit *edit, const struct publisher *publisher)
+{
+    struct publisher_options options = publisher->options;
+    struct encoder names = {0};
+    if (!merge_options(edit, publisher, &options))
+        return;
+    options_list_changes(&names, &publisher_option_table, &publisher->options, &options);
+    encoder_u8(&names, '\0');
+    struct service_read *read = service_read_new(edit->service, edit->ticket, NULL);
+    read->result.publishers.changes =
+        (const char *)arena_copy(&read->kept, encoder_slice(&names)).data;
+    reads_return(edit->service->parts.reads, &read->job);
+    encoder_close(&names);
+    finish(edit);
+}
+
 static void start_deletion(struct service_edit *edit)
 {
     const struct command_publisher_delete deletion = {.publisher_id = edit->id,
@@ -356,6 +372,8 @@ static void start_publisher(struct service_edit *edit)
         start_rotation(edit, &known->publisher);
     else if (edit->kind == EDIT_DELETION)
         start_deletion(edit);
+    else if (edit->publisher.compares)
+        start_comparison(edit, &known->publisher);
     else if (edit->publisher.gives_active && edit->publisher.given == 0)
         propose_active(edit);
     else

@@ -27,6 +27,11 @@ struct service {
     bool caught_up; /* With the leader, since it was seen. */
     bool shutting_down;
     struct search_load load;
+    struct { /* service_backlogs.c */
+        bool reading;
+        struct publisher_cursor after;
+        uint64_t ended_ms; /* When the last search has ended. */
+    } backlogs;
     uint64_t published;
     uint64_t published_bytes;
     uint64_t refused;
@@ -123,6 +128,8 @@ struct publisher_activity service_activity(struct service *service, uint32_t pub
 int service_publish_check(struct service *service, size_t size, const char **ret_detail);
 /* Publishes the notices that wait, if this node leads. */
 void service_publish_notices(struct service *service);
+/* Continues the search for old backlogs. Call it once a second. */
+void service_watch_backlogs(struct service *service);
 void service_publish(void *context, uint64_t ticket, const struct backend_publish *publish);
 void service_publish_each(void *context, uint64_t ticket, const struct backend_publish *publishes,
                           uint32_t count);

@@ -51,6 +51,7 @@ struct publisher_activity service_activity(struct service *service, uint32_t pub
     activity.latency_ms = rates.latency_ms;
     if (statistics.metrics != NULL)
         fill_metrics(&activity, statistics.metrics);
+    activity.outcomes.ambiguous += event_source_made_ambiguous(service->parts.events, publisher_id);
     return activity;
 }
 

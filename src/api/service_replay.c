@@ -30,6 +30,7 @@ struct replay_work {
     bool located;
     uint64_t from; /* The next position to read. */
     uint64_t matched;
+    uint64_t last_id;        /* Of those. */
     uint64_t sample[SAMPLE]; /* Ids. */
     uint32_t sample_count;
     uint64_t deadline_ms;
@@ -153,6 +154,7 @@ static void count(struct replay_work *work, const struct feed_item *items, uint3
         if (work->sample_count < SAMPLE)
             work->sample[work->sample_count++] = message->id;
         work->matched++;
+        work->last_id = message->id;
     }
 }
 
@@ -180,6 +182,25 @@ static bool is_finished(const struct replay_work *work)
     return work->from > work->job.upto || clock_ms() > work->deadline_ms;
 }
 
+/* A count that is cut short stands for all messages up to the end of the range. */
+static int find_last_id(struct view *view, const struct replay_work *work, uint64_t *ret_id,
+                        struct arena *arena, struct error *error)
+{
+    struct pipeline_view pipeline;
+    struct feed_item *items;
+    uint32_t count = 0;
+    *ret_id = work->last_id;
+    if (work->from > work->job.upto)
+        return 0;
+    int rc = query_pipeline(view, work->ask.publisher_id, arena, &pipeline, error);
+    if (rc == 0)
+        rc = query_feed(view, pipeline.publisher.topic_id, work->job.upto, 1, 1, arena, &items,
+                        &count, error);
+    if (rc == 0 && count > 0 && items[0].position == work->job.upto)
+        *ret_id = items[0].message.id;
+    return rc;
+}
+
 static int fill_sample(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
@@ -196,7 +217,9 @@ static int fill_sample(struct service_read *read, struct view *view, struct erro
     read->result.messages.count = filled;
     read->result.messages.matched = work->matched;
     read->result.messages.incomplete = work->from <= work->job.upto;
-    return rc;
+    return rc == 0
+               ? find_last_id(view, work, &read->result.messages.last_id, &read->job.arena, error)
+               : rc;
 }
 
 static int run_dry_run(struct service_read *read, struct view *view, struct error *error)

@@ -58,6 +58,45 @@ int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
     return failures == 0 ? STATUS_DONE : STATUS_FAILED;
 }
 
+/* ---- Secrets, which only the node can compare ---- */
+
+static void ask_to_compare(struct client_pool *pool, const struct change *change)
+{
+    char path[64];
+    char *body = json_tree_text(change->body);
+    snprintf(path, sizeof path, "%s/compare", change->path);
+    client_pool_send(
+        pool, &(struct client_request){.method = "POST", .path = path, .body = slice_text(body)},
+        change);
+    free(body);
+}
+
+/* Returns false if some are left uncompared: the node is too old, or the token may only read. */
+static bool compare_masked(struct definitions_run *run, struct client_pool *pool)
+{
+    const struct plan *plan = definitions_run_plan(run);
+    struct pool_answer taken;
+    size_t next = 0;
+    unsigned in_flight = 0;
+    bool compared = true;
+    for (;; in_flight--) {
+        for (; next < plan->count && in_flight < DEFINITIONS_SERIAL; next++) {
+            if (!plan->changes[next].has_masked)
+                continue;
+            ask_to_compare(pool, &plan->changes[next]);
+            in_flight++;
+        }
+        if (!client_pool_take(pool, &taken))
+            return compared;
+        const json_t *names = json_below(taken.answer.json, "data.changes");
+        compared &= json_is_array(names);
+        if (json_is_array(names))
+            definitions_run_take_comparison(run, taken.context, names);
+        else if (taken.answer.status != 400 && taken.answer.status != 409)
+            next = plan->count; /* The others would fail, too. */
+    }
+}
+
 /* ---- Printing the plan ---- */
 
 static void print_text(struct encoder *out, const char *text)
@@ -111,6 +150,8 @@ static void print_plan(const struct plan *plan)
         print_text(&out, change->subject);
         encoder_print(&out, "%s\n", terminal_colour_off(kinds[change->kind].colour));
         print_options(&out, change);
+        if (change->loses != NULL)
+            encoder_print(&out, "    lost with it: %s\n", change->loses);
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");
@@ -150,6 +191,8 @@ static void print_json(const struct plan *plan)
             json_object_set(entry, "from", change->from);
             json_object_set(entry, "to", change->to);
         }
+        if (change->loses != NULL)
+            json_object_set_new(entry, "loses", json_string(change->loses));
         json_array_append_new(list, entry);
     }
     json_t *all = json_pack("{s:o}", "changes", list);
@@ -167,6 +210,7 @@ static int replan_and_apply(struct definitions_run *run, struct client_pool *poo
     int status = apply_run_phase(run, pool, invocation);
     if (status != STATUS_DONE)
         return status;
+    (void)compare_masked(run, pool);
     if (definitions_run_has_new_changes(run)) {
         bool asks = !flag_given(invocation, "yes") && outcome_is_interactive();
         fputs("The cluster has changed meanwhile: there is a new plan.\n", stderr);
@@ -212,14 +256,16 @@ static int change(struct definitions_run *run, struct client_pool *pool,
                   const struct invocation *invocation)
 {
     const struct plan *plan = definitions_run_plan(run);
+    bool compared = compare_masked(run, pool);
     if (flag_given(invocation, "json"))
         print_json(plan);
     else
         print_plan(plan);
     warn_of_unlisted(plan);
-    if (plan->resends_only > 0)
-        fprintf(stderr, "The values of headers cannot be read and compared: applying the file sets "
-                        "them again.\n");
+    if (!compared)
+        fputs("The values of headers and credentials could not be compared: applying the file sets "
+              "them again, which may change them.\n",
+              stderr);
     if (plan->count == 0 || flag_given(invocation, "dry-run"))
         return STATUS_DONE;
     bool visible = plan->count > plan->resends_only;
@@ -269,7 +315,8 @@ static const struct flag flags[] = {
      .help = "do not ask before changing anything"},
     {.name = "prune",
      .kind = FLAG_SWITCH,
-     .help = "delete topics and publishers that FILE lacks, unless messages wait for delivery"},
+     .help = "delete topics and publishers that FILE lacks, unless they have waiting, scheduled, "
+             "dead or ambiguous messages"},
     {.name = "discard-backlog", .kind = FLAG_SWITCH, .help = "with --prune: delete them even then"},
     {.name = "renew-credentials",
      .kind = FLAG_SWITCH,

@@ -254,16 +254,33 @@ const struct subcommand command_message = {
 
 /* ---- explain ---- */
 
+/* Prints the message's own reason, then what holds up its publisher and what helps. */
+static void print_explanation(const json_t *explanation)
+{
+    const json_t *diagnosis = json_object_get(explanation, "diagnosis");
+    struct encoder line = {0};
+    print_text(json_object_get(explanation, "text"));
+    if (!json_is_object(diagnosis))
+        return;
+    json_t *text =
+        json_sprintf("%s %s (`%s')", json_text_of(diagnosis, "text"),
+                     json_text_of(diagnosis, "advice"), json_text_of(diagnosis, "command"));
+    value_format(&line, VALUE_TEXT, text);
+    printf("  %s\n", encoder_text(&line));
+    json_decref(text);
+    encoder_close(&line);
+}
+
 static void show_explanation(const struct invocation *invocation, const json_t *data)
 {
-    static const char *const skipped[] = {"text", NULL};
+    static const char *const skipped[] = {"text", "diagnosis", NULL};
     (void)invocation;
-    print_text(json_object_get(data, "text"));
+    print_explanation(data);
     putchar('\n');
     details_print(data, skipped);
 }
 
-/* Prints one line per publisher. */
+/* Prints that for each publisher. */
 static void show_explanations(struct slice body)
 {
     json_t *answer = json_tree_read(body, false, NULL);
@@ -275,7 +292,7 @@ static void show_explanations(struct slice body)
     json_array_foreach(deliveries, i, delivery)
     {
         printf("publisher %lld: ", json_count_of(delivery, "publisher"));
-        print_text(json_object_get(json_object_get(delivery, "explanation"), "text"));
+        print_explanation(json_object_get(delivery, "explanation"));
     }
     json_decref(answer);
 }

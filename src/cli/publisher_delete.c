@@ -3,53 +3,42 @@
 #include "outcome.h"
 #include "publisher.h"
 #include "replay.h"
+#include "src/definitions/plan.h"
 
 #include <stdio.h>
 
-/* Appends the counts of messages that would be lost: "12 waiting, 3 dead". Returns false if there
- * are none. */
-static bool count_messages(const json_t *publisher, struct encoder *out)
-{
-    static const struct {
-        const char *member;
-        const char *word;
-    } kinds[] = {{"backlog", "waiting"},
-                 {"scheduled", "scheduled"},
-                 {"dead", "dead"},
-                 {"ambiguous", "ambiguous"}};
-    for (unsigned i = 0; i < sizeof kinds / sizeof *kinds; i++) {
-        long long count = json_count_of(publisher, kinds[i].member);
-        if (count > 0)
-            encoder_print(out, "%s%lld %s", out->length > 0 ? ", " : "", count, kinds[i].word);
-    }
-    return out->length > 0;
-}
-
 enum verdict { KEEP, AGREED, NOTHING_TO_LOSE };
 
-/* Asks for confirmation if the publisher has undelivered messages. Returns KEEP if the node does
- * not report the counts. */
+/* Asks for confirmation if the publisher has undelivered messages, and again if it has got another
+ * kind of them meanwhile. Returns KEEP if the node does not report the counts. */
 static enum verdict ask(const struct invocation *invocation, struct client *client,
                         const char *path)
 {
-    struct encoder counts = {0};
-    struct answer answer =
-        client_call(client, &(struct client_request){.method = "GET", .path = path});
-    const json_t *publisher = json_object_get(answer.json, "data");
-    if (answer.status == 200 && !json_is_integer(json_object_get(publisher, "backlog")))
-        answer_unreadable(&answer);
-    if (answer.status != 200) {
-        client_report(client, invocation, &answer);
-        return KEEP;
+    for (unsigned agreed = 0;;) {
+        struct encoder counts = {0};
+        struct answer answer =
+            client_call(client, &(struct client_request){.method = "GET", .path = path});
+        const json_t *publisher = json_object_get(answer.json, "data");
+        if (answer.status == 200 && !json_is_integer(json_object_get(publisher, "backlog")))
+            answer_unreadable(&answer);
+        if (answer.status != 200) {
+            client_report(client, invocation, &answer);
+            return KEEP;
+        }
+        unsigned kinds = plan_count_losses(publisher, &counts);
+        bool is_new = (kinds & ~agreed) != 0;
+        bool refused =
+            is_new && !outcome_confirm("Publisher %s (%s to %s) has messages that were not "
+                                       "delivered: %s. Delete it with them?",
+                                       argument_at(invocation, 0), json_text_of(publisher, "topic"),
+                                       json_text_of(publisher, "target"), encoder_text(&counts));
+        encoder_close(&counts);
+        if (refused)
+            return KEEP;
+        if (!is_new)
+            return kinds == 0 ? NOTHING_TO_LOSE : AGREED;
+        agreed |= kinds;
     }
-    if (!count_messages(publisher, &counts))
-        return NOTHING_TO_LOSE;
-    bool agreed = outcome_confirm(
-        "Publisher %s (%s to %s) has messages that were not delivered: %s. Delete it with them?",
-        argument_at(invocation, 0), json_text_of(publisher, "topic"),
-        json_text_of(publisher, "target"), encoder_text(&counts));
-    encoder_close(&counts);
-    return agreed ? AGREED : KEEP;
 }
 
 static void show_deleted(const struct invocation *invocation, const json_t *data)
@@ -80,18 +69,33 @@ static int delete_carefully(const struct invocation *invocation, struct client *
     return answer.status == 204 ? STATUS_DONE : STATUS_FAILED;
 }
 
+/* Nobody is asked, but what is lost is named. */
+static int delete_unasked(const struct invocation *invocation, struct client *client,
+                          struct encoder *path)
+{
+    struct encoder counts = {0};
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(path)});
+    bool loses = plan_count_losses(json_object_get(answer.json, "data"), &counts) != 0;
+    int status = client_ask(invocation, "DELETE", path, NULL, show_deleted);
+    if (loses && status == STATUS_DONE)
+        fprintf(stderr, "lost with it: %s\n", encoder_text(&counts));
+    encoder_close(&counts);
+    return status;
+}
+
 static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, NULL);
+    struct client *client = client_new(invocation);
     int status = STATUS_CONTINUE;
-    if (!flag_given(invocation, "force") && outcome_is_interactive()) {
-        struct client *client = client_new(invocation);
+    if (!flag_given(invocation, "force") && outcome_is_interactive())
         status = delete_carefully(invocation, client, encoder_text(&path));
-        client_free(client);
-    }
     if (status == STATUS_CONTINUE)
-        return client_ask(invocation, "DELETE", &path, NULL, show_deleted);
-    encoder_close(&path);
+        status = delete_unasked(invocation, client, &path);
+    else
+        encoder_close(&path);
+    client_free(client);
     return status;
 }
 

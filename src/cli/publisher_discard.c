@@ -10,10 +10,10 @@
 /* ---- Counting ---- */
 
 /* Sends the discard request. With `dry_run` the node only counts. */
-static struct answer ask(const struct invocation *invocation, struct client *client,
-                         const char *path, bool dry_run)
+static struct answer ask(struct client *client, const char *path, const json_t *filters,
+                         bool dry_run)
 {
-    json_t *body = flag_body(invocation);
+    json_t *body = json_deep_copy(filters);
     json_object_set_new(body, "action", json_string("discard"));
     json_object_set_new(body, "dry_run", json_boolean(dry_run));
     char *text = json_tree_text(body);
@@ -24,28 +24,39 @@ static struct answer ask(const struct invocation *invocation, struct client *cli
     return answer;
 }
 
-int discard_ask(const struct invocation *invocation, struct client *client, const char *path)
+/* After an answer it counts again: older messages may have come to match, as dead letters. */
+int discard_ask(const struct invocation *invocation, struct client *client, const char *path,
+                json_t *body)
 {
-    struct answer answer = ask(invocation, client, path, true);
-    const json_t *data = json_object_get(answer.json, "data");
-    long long count = json_count_of(data, "matched");
-    const char *least = json_is_false(json_object_get(data, "complete")) ? "at least " : "";
-    if (answer.status != 200) {
-        client_report(client, invocation, &answer);
-        return STATUS_FAILED;
+    for (long long agreed = -1;;) {
+        struct answer answer = ask(client, path, body, true);
+        const json_t *data = json_object_get(answer.json, "data");
+        long long count = json_count_of(data, "matched");
+        bool complete = !json_is_false(json_object_get(data, "complete"));
+        if (answer.status != 200) {
+            client_report(client, invocation, &answer);
+            return STATUS_FAILED;
+        }
+        /* With --json a script expects an answer. */
+        if (count <= agreed || (count == 0 && complete && flag_given(invocation, "json")))
+            return STATUS_CONTINUE;
+        if (count == 0 && complete) {
+            fputs("there are no such messages to discard\n", stderr);
+            return STATUS_DONE;
+        }
+        if (json_is_integer(json_object_get(data, "last_id")))
+            json_object_set(body, "to", json_object_get(data, "last_id"));
+        fprintf(stderr, "%s%lld undelivered messages of publisher %s match%s\n",
+                complete ? "" : "at least ", count, argument_at(invocation, 0),
+                agreed < 0 ? "" : " now");
+        if (!outcome_confirm("Discard them? They are never sent.")) {
+            fputs("nothing was discarded\n", stderr);
+            return STATUS_FAILED;
+        }
+        if (!complete || !outcome_is_interactive())
+            return STATUS_CONTINUE;
+        agreed = count;
     }
-    if (count == 0 && least[0] == '\0' && flag_given(invocation, "json"))
-        return STATUS_CONTINUE; /* A script expects a JSON answer. */
-    if (count == 0 && least[0] == '\0') {
-        fputs("there are no such messages to discard\n", stderr);
-        return STATUS_DONE;
-    }
-    fprintf(stderr, "%s%lld undelivered messages of publisher %s match\n", least, count,
-            argument_at(invocation, 0));
-    if (outcome_confirm("Discard them? They are never sent."))
-        return STATUS_CONTINUE;
-    fputs("nothing was discarded\n", stderr);
-    return STATUS_FAILED;
 }
 
 /* ---- The command ---- */
@@ -73,9 +84,10 @@ static int follow(const struct invocation *invocation, struct client *client, lo
     return STATUS_FAILED;
 }
 
-static int discard(const struct invocation *invocation, struct client *client, const char *path)
+static int discard(const struct invocation *invocation, struct client *client, const char *path,
+                   const json_t *body)
 {
-    struct answer answer = ask(invocation, client, path, false);
+    struct answer answer = ask(client, path, body, false);
     if (answer.status == 202)
         return follow(invocation, client,
                       json_count_of(json_object_get(answer.json, "data"), "id"));
@@ -87,11 +99,13 @@ static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, "/replay");
     struct client *client = client_new(invocation);
+    json_t *body = flag_body(invocation);
     int status = STATUS_CONTINUE;
     if (!flag_given(invocation, "force"))
-        status = discard_ask(invocation, client, encoder_text(&path));
+        status = discard_ask(invocation, client, encoder_text(&path), body);
     if (status == STATUS_CONTINUE)
-        status = discard(invocation, client, encoder_text(&path));
+        status = discard(invocation, client, encoder_text(&path), body);
+    json_decref(body);
     client_free(client);
     encoder_close(&path);
     return status;

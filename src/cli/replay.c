@@ -48,16 +48,18 @@ static int start(struct invocation *invocation)
     const char *action = flag_text(invocation, "action");
     bool discards = action != NULL && strcmp(action, "discard") == 0;
     path_add(&path, "/api/publishers/", argument_at(invocation, 0), "/replay");
+    json_t *body = flag_body(invocation);
     if (discards && !flag_given(invocation, "dry-run") && outcome_is_interactive()) {
         struct client *client = client_new(invocation);
-        int status = discard_ask(invocation, client, encoder_text(&path));
+        int status = discard_ask(invocation, client, encoder_text(&path), body);
         client_free(client);
         if (status != STATUS_CONTINUE) {
+            json_decref(body);
             encoder_close(&path);
             return status;
         }
     }
-    return client_ask(invocation, "POST", &path, flag_body(invocation), show_started);
+    return client_ask(invocation, "POST", &path, body, show_started);
 }
 
 static const struct flag start_flags[] = {

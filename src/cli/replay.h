@@ -16,7 +16,9 @@ struct answer replay_watch(struct client *client, const char *path, bool started
 /* The caller continues; this is not an exit status. */
 enum { STATUS_CONTINUE = -1 };
 /* Prints how many messages this call would discard, and asks for confirmation on a terminal.
- * Returns STATUS_CONTINUE, or the exit status if nothing is to be discarded. */
-int discard_ask(const struct invocation *invocation, struct client *client, const char *path);
+ * Returns STATUS_CONTINUE, or the exit status if nothing is to be discarded. Limits `body` to the
+ * messages that were counted. */
+int discard_ask(const struct invocation *invocation, struct client *client, const char *path,
+                json_t *body);
 
 #endif

@@ -75,27 +75,31 @@ static void show_definitions(struct client *client)
     encoder_close(&line);
 }
 
+static struct answer ask_first_publisher(struct client *client, const char *query, bool local)
+{
+    char path[128];
+    snprintf(path, sizeof path, "/api/publishers?%s&limit=1%s", query,
+             local ? "&consistency=local" : "");
+    return client_call(client, &(struct client_request){.method = "GET", .path = path});
+}
+
 /* Prints the totals that need attention. Prints nothing if the node is too old, or if the token may
  * not read. */
-static void show_deliveries(struct client *client)
+static void show_deliveries(struct client *client, bool local)
 {
-    struct client_request oldest = {.method = "GET",
-                                    .path = "/api/publishers?sort=oldest_undelivered_at&limit=1"};
-    struct client_request open = {.method = "GET",
-                                  .path = "/api/publishers?state=circuit_open&limit=1"};
-    struct client_request paused = {.method = "GET",
-                                    .path = "/api/publishers?state=paused&limit=1"};
-    struct answer answer = client_call(client, &open);
+    struct answer answer = ask_first_publisher(client, "state=circuit_open", local);
     if (answer.status != 200 || json_object_get(answer.json, "totals") == NULL)
         return;
+    if (local)
+        puts("no node leads, so nothing is delivered; this node knows:");
     print_count("open circuits",
                 json_count_of(json_object_get(answer.json, "totals"), "publishers"),
                 "postoffice publisher list --state circuit_open");
-    answer = client_call(client, &paused);
+    answer = ask_first_publisher(client, "state=paused", local);
     long long count = json_count_of(json_object_get(answer.json, "totals"), "publishers");
     if (count > 0)
         print_count("paused", count, "postoffice publisher list --state paused");
-    answer = client_call(client, &oldest);
+    answer = ask_first_publisher(client, "sort=oldest_undelivered_at", local);
     if (answer.status != 200)
         return;
     const json_t *totals = json_object_get(answer.json, "totals");
@@ -104,7 +108,8 @@ static void show_deliveries(struct client *client)
         print_count("ambiguous", json_count_of(totals, "ambiguous"),
                     "postoffice search --state ambiguous");
     print_oldest(json_object_get(answer.json, "data"));
-    show_definitions(client);
+    if (!local)
+        show_definitions(client);
 }
 
 /* ---- The cluster ---- */
@@ -141,9 +146,11 @@ static void show_cluster(struct client *client, const json_t *data, const struct
     printf("%s%s%s%.*s\n", terminal_colour_on(colour),
            writable->yes ? "takes messages" : "takes no messages now", terminal_colour_off(colour),
            (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
-    show_deliveries(client);
-    status_print_limits(client);
-    status_print_delays(client);
+    bool local = json_is_null(json_object_get(data, "leader"));
+    show_deliveries(client, local);
+    if (!local)
+        status_print_limits(client);
+    status_print_delays(client, local);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
     member_notes_print(data);

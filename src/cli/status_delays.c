@@ -4,176 +4,189 @@
 
 #include <stdio.h>
 
-enum { SHOWN_MAX = 3 }; /* Further cases of the same reason are only counted. */
-
-enum reason {
-    REASON_PAUSED,
-    REASON_CIRCUIT_OPEN,
-    REASON_RETRY_AFTER,
-    REASON_PACED,
-    REASON_RATE_LIMIT,
-    REASON_MINUTE_LIMIT,
-    REASON_ORDER,
-    REASON_SLOW,
-    REASON_RETRYING,
-    REASON_NO_PUBLISHER,
-    REASON_RECOVERY,
-    REASON_SCHEDULED,
-    REASON_NONE,
+enum {
+    SHOWN_MAX = 3,        /* Further cases of the same cause are only counted. */
+    DETAIL_COLUMNS = 160, /* A target may answer with a whole page. */
 };
 
-static const struct {
-    const char *text;
-    const char *detail;      /* The member of the API's row that says more. */
-    const char *before_name; /* The next command, around the id or name. */
-    const char *after_name;
-    const char *list; /* The command that lists the cases that are left out. */
-} reasons[REASON_NONE] = {
-    [REASON_PAUSED] = {"it is paused", "state_reason", "publisher resume", "",
-                       "publisher list --state paused"},
-    [REASON_CIRCUIT_OPEN] = {"its circuit is open because the target keeps failing", "state_reason",
-                             "publisher errors", "", "publisher list --state circuit_open"},
-    [REASON_RETRY_AFTER] = {"the target has answered with Retry-After", "last_error.text",
-                            "publisher errors", "", "publisher list --state throttled"},
-    [REASON_PACED] = {"the target takes no more", "state_reason", "publisher errors", "",
-                      "publisher list --state throttled"},
-    [REASON_RATE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
-                           " --rate-limit-per-second N", "publisher list --state throttled"},
-    [REASON_MINUTE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
-                             " --rate-limit-per-minute N", "publisher list --state throttled"},
-    [REASON_ORDER] = {"it keeps the order, and an earlier message has failed", "last_error.text",
-                      "search --state retrying --publisher", "",
-                      "publisher list --sort oldest_undelivered_at"},
-    [REASON_SLOW] = {"the target answers slowly, and all allowed requests are in flight", NULL,
-                     "publisher change", " --max-in-flight N", "publisher list --sort backlog"},
-    [REASON_RETRYING] = {"failed attempts will be retried", "last_error.text", "publisher errors",
-                         "", "publisher list --sort oldest_undelivered_at"},
-    [REASON_NO_PUBLISHER] = {"it has no publisher", NULL, "publisher create --topic",
-                             " --target URL", "topic list"},
-    [REASON_RECOVERY] = {"recovery cannot fetch messages from its origin host",
-                         "recovery.last_error", "topic show", "", "topic list"},
-    [REASON_SCHEDULED] = {"the scheduled time has not come yet", NULL, "search --topic",
-                          " --state scheduled", "search --state scheduled"},
+/* One publisher or topic whose messages wait. */
+struct delay {
+    const char *cause;
+    long long waiting;
+    const char *text; /* A sentence. */
+    const json_t *detail;
+    const char *advice;
+    struct encoder command;
+    struct encoder list; /* The command that lists the cases that are left out. */
 };
 
-struct delays {
-    unsigned counts[REASON_NONE];
-    struct encoder lines[REASON_NONE];
-};
-
-/* Adds "publisher 3 of orders: 5 messages wait; REASON (DETAIL)". */
-static void describe(struct encoder *out, enum reason reason, const json_t *row, long long waiting)
+/* Writes "publisher 3 of orders: 5 messages wait. TEXT (DETAIL). ADVICE", and the command. */
+static void describe(struct encoder *out, const json_t *row, const struct delay *delay)
 {
     const json_t *topic = json_object_get(row, "topic");
-    const json_t *detail =
-        reasons[reason].detail != NULL ? json_below(row, reasons[reason].detail) : NULL;
-    if (topic != NULL)
-        encoder_print(out, "publisher %lld of ", json_count_of(row, "id"));
-    else
-        encoder_print(out, "topic ");
-    value_format(out, VALUE_WORD, topic != NULL ? topic : json_object_get(row, "name"));
-    encoder_print(out, ": ");
-    if (waiting > 0)
-        encoder_print(out, "%lld %s; ", waiting, waiting == 1 ? "message waits" : "messages wait");
-    encoder_print(out, "%s", reasons[reason].text);
-    if (json_string_length(detail) > 0) {
-        encoder_print(out, " (");
-        value_format(out, VALUE_TEXT, detail);
-        encoder_u8(out, ')');
-    }
-}
-
-/* Adds a publisher or topic with the command to run next. */
-static void add(struct delays *delays, enum reason reason, const json_t *row, long long waiting)
-{
-    struct encoder *out = &delays->lines[reason];
+    struct slice sentence = slice_text(delay->text);
     struct encoder text = {0};
-    const json_t *name = json_object_get(row, "name");
-    if (++delays->counts[reason] > SHOWN_MAX)
-        return;
-    describe(&text, reason, row, waiting);
+    if (topic != NULL)
+        encoder_print(&text, "publisher %lld of ", json_count_of(row, "id"));
+    else
+        encoder_print(&text, "topic ");
+    value_format(&text, VALUE_WORD, topic != NULL ? topic : json_object_get(row, "name"));
+    encoder_print(&text, ": ");
+    if (delay->waiting > 0)
+        encoder_print(&text, "%lld %s. ", delay->waiting,
+                      delay->waiting == 1 ? "message waits" : "messages wait");
+    sentence.length -= sentence.length > 0; /* The detail goes before the full stop. */
+    terminal_escape(&text, sentence);
+    if (json_string_length(delay->detail) > 0) {
+        struct encoder detail = {0};
+        value_format(&detail, VALUE_TEXT, delay->detail);
+        struct slice shown = terminal_truncate(encoder_slice(&detail), DETAIL_COLUMNS);
+        encoder_print(&text, " (%.*s%s)", (int)shown.length, (const char *)shown.data,
+                      shown.length < detail.length ? "..." : "");
+        encoder_close(&detail);
+    }
+    encoder_print(&text, delay->advice != NULL ? ". " : ".");
+    if (delay->advice != NULL)
+        terminal_escape(&text, slice_text(delay->advice));
     terminal_wrap(out, encoder_slice(&text), 2, 4);
+    encoder_print(out, "    (`");
+    terminal_escape(out, encoder_slice(&delay->command));
+    encoder_print(out, "')\n");
     encoder_close(&text);
-    encoder_print(out, "    (`postoffice %s ", reasons[reason].before_name);
-    value_format(out, VALUE_WORD, name != NULL ? name : json_object_get(row, "id"));
-    encoder_print(out, "%s')\n", reasons[reason].after_name);
 }
 
-static bool has(const json_t *row, const char *member, const char *text)
+/* `groups` has an object for each cause: the count, the command for the rest, and the lines. */
+static void add(json_t *groups, const json_t *row, struct delay *delay)
 {
-    return strcmp(json_text_of(row, member), text) == 0;
+    json_t *group = json_object_get(groups, delay->cause);
+    if (group == NULL) {
+        group =
+            json_pack("{s:i, s:s, s:[]}", "count", 0, "list", encoder_text(&delay->list), "lines");
+        json_object_set_new(groups, delay->cause, group);
+    }
+    long long count = json_count_of(group, "count") + 1;
+    json_integer_set(json_object_get(group, "count"), count);
+    if (count <= SHOWN_MAX) {
+        struct encoder lines = {0};
+        describe(&lines, row, delay);
+        json_array_append_new(json_object_get(group, "lines"),
+                              json_string_nocheck(encoder_text(&lines)));
+        encoder_close(&lines);
+    }
+    encoder_close(&delay->command);
+    encoder_close(&delay->list);
 }
 
-static enum reason throttled_reason(const char *text)
+static bool take_diagnosis(const json_t *diagnosis, struct delay *delay)
 {
-    static const char paced[] = "throttled to ";
-    if (strncmp(text, paced, sizeof paced - 1) == 0)
-        return REASON_PACED;
-    if (strcmp(text, "rate_limit_per_minute") == 0)
-        return REASON_MINUTE_LIMIT;
-    return strcmp(text, "rate_limit_per_second") == 0 ? REASON_RATE_LIMIT : REASON_RETRY_AFTER;
-}
-
-/* Returns the reason that must be removed first. */
-static enum reason publisher_reason(const json_t *publisher)
-{
-    long long backlog = json_count_of(publisher, "backlog");
-    long long retrying = json_count_of(publisher, "retrying");
-    long long in_flight = json_count_of(publisher, "in_flight");
-    if (has(publisher, "state", "paused"))
-        return REASON_PAUSED;
-    if (has(publisher, "state", "circuit_open"))
-        return REASON_CIRCUIT_OPEN;
-    if (has(publisher, "state", "throttled"))
-        return throttled_reason(json_text_of(publisher, "state_reason"));
-    if (retrying > 0 && (json_count_of(publisher, "parked") > 0 ||
-                         (has(publisher, "ordering", "strict") && backlog > retrying)))
-        return REASON_ORDER;
-    if (backlog > in_flight && in_flight >= json_count_of(publisher, "max_in_flight"))
-        return REASON_SLOW;
-    return retrying > 0 ? REASON_RETRYING : REASON_NONE;
-}
-
-/* Publishers with a backlog come first, so the first one without ends the walk. */
-static bool check_publisher(void *delays, const json_t *publisher)
-{
-    long long backlog = json_count_of(publisher, "backlog");
-    enum reason reason = publisher_reason(publisher);
-    if (backlog > 0 && reason != REASON_NONE)
-        add(delays, reason, publisher,
-            reason == REASON_RETRYING ? json_count_of(publisher, "retrying") : backlog);
-    return backlog > 0;
-}
-
-static bool check_topic(void *delays, const json_t *topic)
-{
-    long long messages = json_count_of(topic, "messages");
-    long long scheduled = json_count_of(topic, "scheduled");
-    if (messages > 0 && json_count_of(topic, "publishers") == 0)
-        add(delays, REASON_NO_PUBLISHER, topic, messages);
-    if (json_is_string(json_below(topic, "recovery.last_error")))
-        add(delays, REASON_RECOVERY, topic,
-            json_integer_value(json_below(topic, "recovery.waiting")));
-    if (scheduled > 0)
-        add(delays, REASON_SCHEDULED, topic, scheduled);
+    delay->cause = json_text_of(diagnosis, "cause");
+    if (json_is_null(diagnosis) || strcmp(delay->cause, "dead") == 0 ||
+        strcmp(delay->cause, "ambiguous") == 0)
+        return false; /* The totals have those. */
+    delay->text = json_text_of(diagnosis, "text");
+    delay->detail = json_object_get(diagnosis, "detail");
+    delay->advice = json_text_of(diagnosis, "advice");
+    encoder_print(&delay->command, "%s", json_text_of(diagnosis, "command"));
     return true;
 }
 
-void status_print_delays(struct client *client)
+/* A node before 0.4.0 gives no diagnosis, so this repeats what it does say. */
+static bool take_state(const json_t *publisher, struct delay *delay)
 {
-    struct delays delays = {0};
-    const char *title = "\nWhy messages wait:\n";
-    if (client_each_row(client, NULL, "/api/publishers?sort=oldest_undelivered_at", check_publisher,
-                        &delays))
-        client_each_row(client, NULL, "/api/topics", check_topic, &delays);
-    for (unsigned i = 0; i < REASON_NONE; i++) {
-        if (delays.counts[i] == 0)
-            continue;
-        printf("%s%s", title, encoder_text(&delays.lines[i]));
-        if (delays.counts[i] > SHOWN_MAX)
-            printf("  and %u more like this  (`postoffice %s')\n", delays.counts[i] - SHOWN_MAX,
-                   reasons[i].list);
-        encoder_close(&delays.lines[i]);
-        title = "";
+    const char *state = json_text_of(publisher, "state");
+    bool is_active = strcmp(state, "active") == 0;
+    if (is_active && json_count_of(publisher, "retrying") == 0)
+        return false;
+    delay->cause = state;
+    delay->text = is_active                            ? "Failed attempts will be retried."
+                  : strcmp(state, "paused") == 0       ? "The publisher is paused."
+                  : strcmp(state, "circuit_open") == 0 ? "Its circuit is open."
+                                                       : "The publisher is throttled.";
+    delay->detail = json_below(publisher, is_active ? "last_error.text" : "state_reason");
+    encoder_print(&delay->command, "postoffice publisher show %lld",
+                  json_count_of(publisher, "id"));
+    return true;
+}
+
+/* Publishers with a backlog come first, so the first one without ends the walk. */
+static bool check_publisher(void *groups, const json_t *publisher)
+{
+    const json_t *diagnosis = json_object_get(publisher, "diagnosis");
+    const char *state = json_text_of(publisher, "state");
+    struct delay delay = {.waiting = json_count_of(publisher, "backlog")};
+    if (delay.waiting == 0)
+        return false;
+    if (!(diagnosis != NULL ? take_diagnosis(diagnosis, &delay) : take_state(publisher, &delay)))
+        return true;
+    if (strcmp(state, "active") == 0) {
+        encoder_print(&delay.list, "publisher list --sort oldest_undelivered_at");
+    } else {
+        encoder_print(&delay.list, "publisher list --state ");
+        terminal_escape(&delay.list, slice_text(state));
     }
+    add(groups, publisher, &delay);
+    return true;
+}
+
+/* The command is "postoffice BEFORE TOPIC AFTER". */
+static void add_topic(json_t *groups, const json_t *topic, struct delay delay, const char *before,
+                      const char *after)
+{
+    delay.cause = delay.text;
+    encoder_print(&delay.command, "postoffice %s %s%s", before, json_text_of(topic, "name"), after);
+    encoder_print(&delay.list, "topic list");
+    add(groups, topic, &delay);
+}
+
+static bool check_topic(void *groups, const json_t *topic)
+{
+    long long messages = json_count_of(topic, "messages");
+    long long scheduled = json_count_of(topic, "scheduled");
+    const json_t *recovery = json_object_get(topic, "recovery");
+    const json_t *error = json_object_get(recovery, "last_error");
+    if (messages > 0 && json_count_of(topic, "publishers") == 0)
+        add_topic(groups, topic,
+                  (struct delay){.waiting = messages, .text = "It has no publisher."},
+                  "publisher create --topic", " --target URL");
+    if (json_is_string(error))
+        add_topic(groups, topic,
+                  (struct delay){.text = strcmp(json_text_of(recovery, "state"), "ok") == 0
+                                             ? "In recovery, entries stay at its origin host."
+                                             : "In recovery, its origin host fails.",
+                                 .detail = error},
+                  "topic show", "");
+    if (scheduled > 0)
+        add_topic(
+            groups, topic,
+            (struct delay){.waiting = scheduled, .text = "Their scheduled time has not come."},
+            "search --topic", " --state scheduled");
+    return true;
+}
+
+static void print_group(const json_t *group)
+{
+    size_t i;
+    json_t *lines;
+    long long more = json_count_of(group, "count") - SHOWN_MAX;
+    json_array_foreach(json_object_get(group, "lines"), i, lines)
+        fputs(json_string_value(lines), stdout);
+    if (more > 0)
+        printf("  and %lld more like this  (`postoffice %s')\n", more, json_text_of(group, "list"));
+}
+
+void status_print_delays(struct client *client, bool local)
+{
+    json_t *groups = json_object();
+    const char *cause;
+    json_t *group;
+    if (client_each_row(client, NULL,
+                        local ? "/api/publishers?sort=oldest_undelivered_at&consistency=local"
+                              : "/api/publishers?sort=oldest_undelivered_at",
+                        check_publisher, groups))
+        client_each_row(client, NULL, local ? "/api/topics?consistency=local" : "/api/topics",
+                        check_topic, groups);
+    if (json_object_size(groups) > 0)
+        printf("\nWhy messages wait:\n");
+    json_object_foreach(groups, cause, group) print_group(group);
+    json_decref(groups);
 }

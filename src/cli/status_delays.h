@@ -6,7 +6,7 @@
 #include "client.h"
 
 /* Prints each reason with the command to run next. Prints nothing if no message is held up, or if
- * the node refuses the lists. */
-void status_print_delays(struct client *client);
+ * the node refuses the lists. With `local` it asks what the node itself knows. */
+void status_print_delays(struct client *client, bool local);
 
 #endif

@@ -3,6 +3,7 @@
 #include "grid.h"
 #include "outcome.h"
 #include "path.h"
+#include "src/definitions/plan.h"
 
 #include <stdio.h>
 
@@ -187,11 +188,57 @@ static void show_deleted(const struct invocation *invocation, const json_t *data
     printf("topic %s is deleted\n", argument_at(invocation, 0));
 }
 
+/* Appends "5 stored messages, 1 publisher; not delivered: 2 dead". Returns the number of
+ * publishers and scheduled messages, which only --force deletes. */
+static long long count_losses(const struct invocation *invocation, struct encoder *out)
+{
+    struct client *client = client_new(invocation);
+    struct encoder path = path_of(invocation);
+    struct encoder undelivered = {0};
+    struct client_request request = {.method = "GET", .path = encoder_text(&path)};
+    const json_t *topic = json_object_get(client_call(client, &request).json, "data");
+    long long messages = json_count_of(topic, "messages");
+    long long publishers = json_count_of(topic, "publishers");
+    long long scheduled = json_count_of(topic, "scheduled");
+    json_t *counts = json_pack("{s:I}", "scheduled", (json_int_t)scheduled);
+    if (publishers > 0) {
+        path.length = 0;
+        path_add(&path, "/api/publishers?limit=1&topic=", argument_at(invocation, 0), NULL);
+        request.path = encoder_text(&path);
+        json_object_update(counts, json_object_get(client_call(client, &request).json, "totals"));
+    }
+    if (messages + publishers + scheduled > 0)
+        encoder_print(out, "%lld stored %s, %lld %s", messages,
+                      messages == 1 ? "message" : "messages", publishers,
+                      publishers == 1 ? "publisher" : "publishers");
+    if (plan_count_losses(counts, &undelivered) != 0)
+        encoder_print(out, "; not delivered: %s", encoder_text(&undelivered));
+    json_decref(counts);
+    encoder_close(&undelivered);
+    encoder_close(&path);
+    client_free(client);
+    return publishers + scheduled;
+}
+
 static int delete (struct invocation *invocation)
 {
-    struct encoder path = path_of(invocation);
-    flag_query(invocation, &path);
-    return client_ask(invocation, "DELETE", &path, NULL, show_deleted);
+    struct encoder losses = {0};
+    bool needs_force = count_losses(invocation, &losses) > 0;
+    int status = STATUS_FAILED;
+    if (losses.length > 0 && !needs_force && !flag_given(invocation, "force") &&
+        !outcome_confirm("Topic %s has %s. Delete it with them?", argument_at(invocation, 0),
+                         encoder_text(&losses))) {
+        fputs("nothing was deleted\n", stderr);
+    } else {
+        struct encoder path = path_of(invocation);
+        flag_query(invocation, &path);
+        status = client_ask(invocation, "DELETE", &path, NULL, show_deleted);
+        if (losses.length > 0)
+            fprintf(stderr, "%s: %s\n", status == STATUS_DONE ? "lost with it" : "  It has",
+                    encoder_text(&losses));
+    }
+    encoder_close(&losses);
+    return status;
 }
 
 static const struct flag delete_flags[] = {

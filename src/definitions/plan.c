@@ -228,7 +228,29 @@ static void add_options(struct planner *planner, const struct definition *wanted
     change->from = from;
     change->to = to;
     change->resends_only = json_object_size(to) == 0;
+    change->has_masked = json_object_size(body) > json_object_size(to) || has_header_values(wanted);
     planner->plan->resends_only += change->resends_only;
+}
+
+void plan_take_comparison(struct plan *plan, size_t index, const json_t *names)
+{
+    struct change *change = &plan->changes[index];
+    size_t i;
+    json_t *name;
+    json_array_foreach(names, i, name)
+    {
+        const char *field = json_string_value(name);
+        json_t *value = json_object_get(change->body, field);
+        if (value == NULL || json_object_get(change->to, field) != NULL)
+            continue;
+        json_object_set_new(change->from, field, json_string(SECRET_MASK));
+        json_object_set_new(change->to, field, json_string(SECRET_MASK " (another value)"));
+    }
+    change->has_masked = false;
+    if (change->resends_only && json_object_size(change->to) > 0) {
+        change->resends_only = false;
+        plan->resends_only--;
+    }
 }
 
 /* ---- Topics ---- */
@@ -268,7 +290,10 @@ static int prune_topic(struct planner *planner, const json_t *shown)
     struct change *change = add(planner, CHANGE_DELETE);
     change->subject = print("topic %s", name);
     change->method = "DELETE";
-    change->path = topic_path(name, planner->options.discard_backlog ? "?force=true" : "");
+    long long messages = number_of(shown, "messages");
+    if (messages + scheduled > 0)
+        change->loses = print("%lld stored and %lld scheduled messages", messages, scheduled);
+    change->path = topic_path(name, scheduled > 0 ? "?force=true" : "");
     return 0;
 }
 
@@ -313,22 +338,51 @@ static int plan_publisher(struct planner *planner, const struct definition *want
     return 0;
 }
 
+unsigned plan_count_losses(const json_t *publisher, struct encoder *out)
+{
+    static const struct {
+        const char *member;
+        const char *word;
+    } kinds[] = {{"backlog", "waiting"},
+                 {"scheduled", "scheduled"},
+                 {"dead", "dead"},
+                 {"ambiguous", "ambiguous"}};
+    unsigned named = 0;
+    for (unsigned i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        long long count = number_of(publisher, kinds[i].member);
+        if (count == 0)
+            continue;
+        encoder_print(out, "%s%lld %s", named != 0 ? ", " : "", count, kinds[i].word);
+        named |= 1u << i;
+    }
+    return named;
+}
+
+/* A publisher that has nothing to lose is deleted only while that is so, also with
+ * discard_backlog: the plan has not named what arrives later. */
 static int prune_publisher(struct planner *planner, const json_t *shown)
 {
     long long id = number_of(shown, "id");
-    long long waiting = number_of(shown, "backlog");
-    if (waiting > 0 && !planner->options.discard_backlog)
-        return error_set(planner->error, ERR_CONFLICT,
-                         "publisher %lld (%s -> %s) has %lld messages to deliver, which would be "
-                         "lost: --discard-backlog deletes it nevertheless",
-                         id, text_of(shown, "topic"), text_of(shown, "target"), waiting);
-    struct change *change = add(planner, CHANGE_DELETE);
-    change->subject =
-        print("publisher %lld: %s -> %s", id, text_of(shown, "topic"), text_of(shown, "target"));
-    change->method = "DELETE";
-    bool checks = !planner->options.discard_backlog && !planner->options.no_conditions;
-    change->path = print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
-    return 0;
+    struct encoder losses = {0};
+    bool loses = plan_count_losses(shown, &losses) != 0;
+    int rc = 0;
+    if (loses && !planner->options.discard_backlog) {
+        rc =
+            error_set(planner->error, ERR_CONFLICT,
+                      "publisher %lld (%s -> %s) has messages that would be lost (%s): "
+                      "--discard-backlog deletes it nevertheless",
+                      id, text_of(shown, "topic"), text_of(shown, "target"), encoder_text(&losses));
+    } else {
+        struct change *change = add(planner, CHANGE_DELETE);
+        change->subject = print("publisher %lld: %s -> %s", id, text_of(shown, "topic"),
+                                text_of(shown, "target"));
+        change->loses = loses ? print("%s", encoder_text(&losses)) : NULL;
+        change->method = "DELETE";
+        bool checks = !loses && !planner->options.no_conditions;
+        change->path = print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
+    }
+    encoder_close(&losses);
+    return rc;
 }
 
 /* ---- Matching definitions with the cluster ---- */
@@ -505,6 +559,7 @@ void plan_close(struct plan *plan)
         struct change *change = &plan->changes[i];
         free(change->subject);
         free(change->path);
+        free(change->loses);
         json_decref(change->from);
         json_decref(change->to);
         json_decref(change->body);

@@ -6,6 +6,7 @@
 #ifndef POSTOFFICE_DEFINITIONS_PLAN_H
 #define POSTOFFICE_DEFINITIONS_PLAN_H
 
+#include "base/codec.h"
 #include "definitions.h"
 
 struct plan_options {
@@ -29,6 +30,7 @@ struct change {
     char *subject; /* Such as "publisher 3: orders -> https://crm.example/hook". */
     json_t *from;  /* The old values of the options that change. */
     json_t *to;    /* Their new values; NULL unless the kind is CHANGE_OPTIONS. */
+    char *loses;   /* What a deletion destroys, such as "3 dead"; NULL: nothing. */
     const char *method;
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
@@ -36,6 +38,8 @@ struct change {
     bool gets_stored;
     /* The change only resends secrets, which may equal the stored ones. */
     bool resends_only;
+    /* It sends secrets that only the node can compare with the stored ones. */
+    bool has_masked;
 };
 
 struct plan {
@@ -55,5 +59,13 @@ struct plan {
 int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
               struct plan_options options, struct plan *ret, struct error *error);
 void plan_close(struct plan *plan);
+
+/* Takes the names of the options that a change with `has_masked` would alter, as the node has
+ * compared them. */
+void plan_take_comparison(struct plan *plan, size_t index, const json_t *names);
+
+/* Appends the counts of a publisher's undelivered messages: "12 waiting, 3 dead". Returns a bit for
+ * each of the kinds that it has named. */
+unsigned plan_count_losses(const json_t *publisher, struct encoder *out);
 
 #endif

@@ -71,6 +71,12 @@ const struct plan *definitions_run_plan(const struct definitions_run *run)
     return &run->plan;
 }
 
+void definitions_run_take_comparison(struct definitions_run *run, const struct change *change,
+                                     const json_t *names)
+{
+    plan_take_comparison(&run->plan, (size_t)(change - run->plan.changes), names);
+}
+
 void definitions_run_start_changes(struct definitions_run *run)
 {
     run->phase = CHANGING;
@@ -190,7 +196,8 @@ static const char *name_of(const struct change *change, struct encoder *name)
 {
     char *to = json_tree_text(change->to);
     name->length = 0;
-    encoder_print(name, "%s %s %s", change->method, change->subject, to != NULL ? to : "");
+    encoder_print(name, "%s %s %s %d", change->method, change->subject, to != NULL ? to : "",
+                  change->loses != NULL);
     free(to);
     return encoder_text(name);
 }

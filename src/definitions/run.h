@@ -65,6 +65,9 @@ bool definitions_run_has_new_changes(const struct definitions_run *run);
 const json_t *definitions_run_topics(const struct definitions_run *run);
 const json_t *definitions_run_publishers(const struct definitions_run *run);
 const struct plan *definitions_run_plan(const struct definitions_run *run);
+/* Calls plan_take_comparison() for a change of the plan. */
+void definitions_run_take_comparison(struct definitions_run *run, const struct change *change,
+                                     const json_t *names);
 /* Moves from PLANNED to CHANGING. */
 void definitions_run_start_changes(struct definitions_run *run);
 

@@ -29,6 +29,8 @@ struct event_source {
     uint64_t changed_ms; /* When leader_id has changed. */
     uint32_t led_by;     /* The last leader that took over. */
     uint64_t led_since_ms;
+    struct made_ambiguous *ambiguous; /* By the last takeover. Owned. */
+    uint32_t ambiguous_count;
     uint64_t now_ms; /* Wall-clock time of what is told; 0: now. */
 };
 
@@ -50,6 +52,7 @@ void event_source_free(struct event_source *source)
     time_series_close(&source->series);
     flow_series_close(&source->flows);
     message_events_close(&source->message_events);
+    free(source->ambiguous);
     free(source);
 }
 
@@ -196,6 +199,37 @@ static void messages_settled(struct event_source *source, const struct command_o
     }
 }
 
+static void taken_over(struct event_source *source, const struct command_result *result)
+{
+    size_t size = result->ambiguous_count * sizeof *result->ambiguous;
+    event_source_led_by(source, (uint32_t)result->id, result->time_ms);
+    free(source->ambiguous);
+    source->ambiguous = size == 0 ? NULL : memcpy(memory_new(size), result->ambiguous, size);
+    source->ambiguous_count = result->ambiguous_count;
+    for (uint32_t i = 0; i < result->ambiguous_count; i++) {
+        const struct made_ambiguous *made = &result->ambiguous[i];
+        time_series_add(&source->series, &(struct backend_point){.dead = made->count});
+        dead_letters_of(source, made->publisher_id)->ambiguous += made->count;
+    }
+}
+
+static int compare_publishers(const void *a, const void *b)
+{
+    const struct made_ambiguous *left = a;
+    const struct made_ambiguous *right = b;
+    return (left->publisher_id > right->publisher_id) - (left->publisher_id < right->publisher_id);
+}
+
+uint32_t event_source_made_ambiguous(const struct event_source *source, uint32_t publisher_id)
+{
+    const struct made_ambiguous key = {.publisher_id = publisher_id};
+    const struct made_ambiguous *found =
+        source->ambiguous == NULL ? NULL
+                                  : bsearch(&key, source->ambiguous, source->ambiguous_count,
+                                            sizeof key, compare_publishers);
+    return found == NULL ? 0 : found->count;
+}
+
 /* ---- Single publishers and topics ---- */
 
 /* A flow may be older than the deletion that was applied since. */
@@ -271,7 +305,7 @@ void event_source_apply(struct event_source *source, const struct applied *appli
         circuit_changed(source, applied);
         break;
     case COMMAND_TAKEOVER:
-        event_source_led_by(source, (uint32_t)applied->result->id, applied->result->time_ms);
+        taken_over(source, applied->result);
         break;
     case COMMAND_MESSAGES:
         messages_published(source, applied);

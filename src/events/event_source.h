@@ -53,6 +53,9 @@ void event_source_led_by(struct event_source *source, uint32_t node_id, uint64_t
 /* Returns since when this node has led, or for 0, since when none has been known; 0: unknown. */
 uint64_t event_source_led_since(const struct event_source *source, uint32_t leader_id);
 
+/* Returns how many deliveries of the publisher the last takeover has made ambiguous. */
+uint32_t event_source_made_ambiguous(const struct event_source *source, uint32_t publisher_id);
+
 /* Fills since_ms and parts: of one publisher or topic, or of everything if the id is zeroed. Valid
  * until the next call. */
 void event_source_read(struct event_source *source, struct flow_id id, uint32_t step_seconds,

@@ -4,6 +4,7 @@
 #include "base/json_write.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "http/diagnosis.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,7 +19,7 @@ enum {
     EXPIRES_SOON_MS = 7 * DAY_MS,
     PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many, */
     CERTIFICATES_PER_TICK = 50, /* and reads so many, which is slow. */
-    TEXT_SIZE = 512,
+    TEXT_SIZE = 768,
 };
 
 struct queued {
@@ -64,6 +65,8 @@ struct event {
     const struct attempt *attempt;
     const char *certificate;
     uint64_t expires_ms;
+    const struct diagnosis *diagnosis;
+    uint64_t oldest_ms;
 };
 
 struct notices *notices_new(const struct catalog *catalog, uint64_t missing_ms)
@@ -134,8 +137,9 @@ static void write_payload(struct encoder *out, const struct event *event, struct
     json_member_string(&json, "type", event->type);
     json_member_time(&json, "at", event->at_ms);
     if (event->publisher_id != 0) {
-        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.", event->publisher_id,
-                 (int)topic.length, topic.data, event->text);
+        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.%s%s", event->publisher_id,
+                 (int)topic.length, topic.data, event->text, event->diagnosis != NULL ? " " : "",
+                 event->diagnosis != NULL ? event->diagnosis->text : "");
         json_member_u64(&json, "publisher", event->publisher_id);
         json_member_text(&json, "topic", topic);
     } else if (event->topic_id != 0) {
@@ -154,6 +158,12 @@ static void write_payload(struct encoder *out, const struct event *event, struct
     if (event->attempt != NULL) {
         json_member_string(&json, "class", attempt_class_text(event->attempt->class));
         json_member_u64_or_null(&json, "status", event->attempt->status);
+    }
+    if (event->diagnosis != NULL) {
+        json_member_time(&json, "oldest_undelivered_at", event->oldest_ms);
+        json_member_string(&json, "cause", cause_text(event->diagnosis->cause));
+        json_member_string(&json, "advice", event->diagnosis->advice);
+        json_member_string(&json, "command", event->diagnosis->command);
     }
     if (event->certificate != NULL) {
         json_member_string(&json, "certificate", event->certificate);
@@ -266,6 +276,19 @@ static void report_first(struct notices *notices, const struct applied *applied,
     }
 }
 
+/* The name is that of report_first(), so that both together give one notice in REPEAT_MS. */
+static void report_takeover(struct notices *notices, const struct applied *applied)
+{
+    for (uint32_t i = 0; i < applied->result->ambiguous_count; i++)
+        report(notices,
+               &(struct event){.type = "delivery.ambiguous",
+                               .text = "has new ambiguous deliveries: they were under way when "
+                                       "the leader failed",
+                               .at_ms = applied->time_ms,
+                               .occurrence = applied->time_ms / REPEAT_MS,
+                               .publisher_id = applied->result->ambiguous[i].publisher_id});
+}
+
 static void report_limit(struct notices *notices, const struct applied *applied, const char *type,
                          const char *text)
 {
@@ -300,6 +323,9 @@ void notices_apply(struct notices *notices, const struct applied *applied)
         report_first(notices, applied, DELIVERY_AMBIGUOUS, "delivery.ambiguous",
                      "has new ambiguous deliveries");
         break;
+    case COMMAND_TAKEOVER:
+        report_takeover(notices, applied);
+        break;
     case COMMAND_PUBLISHER_UPDATE: /* A new target closes the circuit. */
         report_circuit(notices, applied, applied->publisher_update.publisher_id,
                        &(struct circuit){.state = CIRCUIT_CLOSED});
@@ -315,6 +341,27 @@ void notices_apply(struct notices *notices, const struct applied *applied)
 }
 
 /* ---- What only the leader watches ---- */
+
+bool notices_backlog(struct notices *notices, const struct publisher_view *view,
+                     const struct publisher_activity *activity, uint64_t now_ms)
+{
+    uint64_t oldest_ms = view->counts.oldest_undelivered_ms;
+    if (oldest_ms == 0 || oldest_ms + HOUR_MS > now_ms)
+        return false;
+    struct diagnosis diagnosis = diagnose(view, activity, now_ms);
+    /* A replay makes old messages wait, too, but usually not for long. */
+    if (diagnosis.done_ms != 0 && diagnosis.done_ms < now_ms + REPEAT_MS)
+        return true;
+    report(notices,
+           &(struct event){.type = "backlog.old",
+                           .text = "has a message that has waited for more than an hour",
+                           .at_ms = now_ms,
+                           .occurrence = now_ms / (view->publisher.paused ? DAY_MS : HOUR_MS),
+                           .publisher_id = view->publisher.id,
+                           .diagnosis = &diagnosis,
+                           .oldest_ms = oldest_ms});
+    return true;
+}
 
 static bool expires_soon(const struct event *event)
 {

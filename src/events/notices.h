@@ -1,9 +1,9 @@
 /* notices.h - turns the system's own events into messages for the topic NOTICES_TOPIC.
  *
- *     applied commands, on every node  --+
- *                                        +--> queue --notices_next()--> the leader publishes
- *     members and certificates, on the --+
- *     leader
+ *     applied commands, on every node --+
+ *                                       +--> queue --notices_next()--> the leader publishes
+ *     members, certificates and old   --+
+ *     backlogs, on the leader
  *
  * Every node derives the same notices from the log and keeps them for ten minutes. A new leader
  * publishes all that it has kept, and their idempotency keys drop those that its predecessor has
@@ -35,6 +35,10 @@ void notices_apply(struct notices *notices, const struct applied *applied);
 
 /* Takes the cluster's status. Call it once a second, with wall-clock time. */
 void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms);
+
+/* Takes a publisher that the leader has read. Returns whether its backlog is old. */
+bool notices_backlog(struct notices *notices, const struct publisher_view *view,
+                     const struct publisher_activity *activity, uint64_t now_ms);
 
 /* The first publishers whose client certificates expire within a week. */
 struct expiring {

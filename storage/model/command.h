@@ -155,7 +155,7 @@ void command_topic_delete_encode(struct encoder *out, uint64_t time_ms,
 int command_topic_delete_decode(struct slice body, struct command_topic_delete *ret);
 
 /* `if_settled` needs FEATURE_LEVEL_SETTLED. With it, the result is ERR_CONFLICT if the publisher
- * has a backlog. */
+ * has a backlog; from FEATURE_LEVEL_ALL_SETTLED on also dead, ambiguous or scheduled messages. */
 struct command_publisher_delete {
     uint32_t publisher_id;
     bool if_settled;

@@ -29,6 +29,7 @@ struct publisher_counts {
     uint64_t parked;    /* Behind blocked keys; included in backlog. */
     /* Those of `retrying` that keep their place in the order. */
     uint64_t ordered_waits;
+    uint64_t ordered_stuck;         /* Those of `ambiguous` that do. */
     uint64_t oldest_undelivered_ms; /* Its message_since_ms(). */
     uint64_t last_delivered_ms;
     /* Last failure; 0: none. */

@@ -20,6 +20,7 @@ FLEETING = {
     "rate_per_second",
     "published_per_second",
     "in_flight",
+    "diagnosis",
     "replicated_to",
     "delay_seconds",
     "recovery",

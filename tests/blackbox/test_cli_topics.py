@@ -68,7 +68,8 @@ def test_topic_that_is_in_use_goes_by_force_alone(run, shared, name):
     assert done.returncode == 1
     assert "409" in done.stderr
     assert "--force deletes them too" in done.stderr
-    good(run("topic", "delete", name, "--force"))
+    done = run("topic", "delete", name, "--force")
+    assert (done.returncode, done.stderr) == (0, "lost with it: 0 stored messages, 1 publisher\n")
 
 
 def test_missing_topic_says_how_to_list_them(run):
@@ -451,8 +452,9 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     node.topic("lonely")
     assert holds() == {}
     slow = {"seconds_retry": 3600, "retry_max_seconds": 3600}
-    first_fails = new_receiver(lambda request: Reply(500 if request.body == b"0" else 200)).url
+    first_fails = new_receiver(lambda request: Reply(422 if request.body == b"0" else 200)).url
     silent = socket.create_server(("127.0.0.1", 0))
+    patient = {"seconds_timeout": 3600}
     node.publisher(target(Reply(200)))
     node.post("/api/publishers/1/pause", {"reason": "release \x1b[2J"})
     node.publisher(f"http://127.0.0.1:{free_port()}/", **slow)
@@ -460,7 +462,8 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     node.publisher(target(Reply(200)), rate_limit_per_second=1)
     node.publisher(first_fails + "a", **slow)
     node.publisher(first_fails + "b", ordering="strict", **slow)
-    node.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/", max_in_flight=1)
+    node.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/", max_in_flight=1, **patient)
+    node.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/s", ordering="strict", **patient)
     healthy = node.publisher(target(Reply(200)))["id"]
     node.publish_many(range(100))
     node.publish(1, topic="lonely")
@@ -468,15 +471,16 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     node.post("/api/messages", later)
     node.wait_backlog(healthy)
     wanted = {
-        "publisher 1": ("100 messages wait; it is paused (release \\x1b[2J)", "publisher resume 1"),
+        "publisher 1": ("wait. The publisher is paused (release \\x1b[2J)", "publisher resume 1"),
         "publisher 2": ("its circuit is open", "publisher errors 2"),
-        "publisher 3": ("Retry-After", "publisher errors 3"),
+        "publisher 3": ("Retry-After", "publisher resume 3"),
         "publisher 4": ("rate limit", "publisher change 4 --rate-limit-per-second N"),
-        "publisher 5": ("1 message waits; failed attempts", "publisher errors 5"),
+        "publisher 5": ("1 message waits. The target has rejected", "search --state retrying --publisher 5"),
         "publisher 6": ("order", "search --state retrying --publisher 6"),
-        "publisher 7": ("answers slowly", "publisher change 7 --max-in-flight N"),
+        "publisher 7": ("max_in_flight", "publisher change 7 --max-in-flight N"),
+        "publisher 8": ("keeps the order", "publisher change 8 --ordering key"),
         "topic lonely": ("no publisher", "publisher create --topic lonely --target URL"),
-        "topic orders": ("the scheduled time", "search --topic orders --state scheduled"),
+        "topic orders": ("scheduled time", "search --topic orders --state scheduled"),
     }
 
     def all_named():
@@ -494,8 +498,26 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     assert_harmless(narrow)
     assert all(columns_of(line) <= 40 for line in narrow.splitlines() if "(" not in line)
     shown = good(run_program("status", f"--url={node.url}"))
-    assert shown.count("it is paused") == 3
+    assert shown.count("The publisher is paused") == 3
     assert "  and 4 more like this  (`postoffice publisher list --state paused')" in shown
+
+
+def test_status_without_a_leader_tells_what_the_node_knows(cluster):
+    last = cluster.followers()[0]
+    last.topic()
+    last.publisher("http://127.0.0.1:1/", active=False)
+    last.publish(1)
+
+    def known():
+        return last.get("/api/publishers?consistency=local").json()["totals"]["backlog"]
+
+    wait_until(known, "it has the message")
+    for node in cluster.nodes:
+        if node is not last:
+            node.kill()
+    wait_until(lambda: last.get("/api/cluster").json()["data"]["leader"] is None, "nobody leads")
+    shown = good(run_program("status", f"--url={last.url}"))
+    assert "no node leads" in shown and "1 message waits. The publisher is paused" in shown
 
 
 def test_status_tells_why_no_messages_are_taken(new_node):
@@ -536,8 +558,14 @@ def test_deletion_of_a_backlog_is_asked_for(node):
     assert (code, "publisher 1 is deleted" in text) == (0, True)
     code, text = run_on_terminal("publisher", "delete", "2", "--force", url, answer="")
     assert (code, "[y/N]" in text) == (0, False)
-    assert good(run_program("publisher", "delete", "3", url)) == "publisher 3 is deleted\n"
+    done = run_program("publisher", "delete", "3", url)
+    assert (done.stdout, done.stderr) == ("publisher 3 is deleted\n", "lost with it: 2 waiting\n")
     assert node.get("/api/publishers").json()["data"] == []
+    code, text = run_on_terminal("topic", "delete", "orders", url, answer="n", columns=200)
+    assert code == 1 and "2 stored messages" in text and node.get("/api/topics/orders").status == 200
+    node.publisher(f"http://127.0.0.1:{free_port()}", active=False)
+    done = run_program("topic", "delete", "orders", "--force", url)
+    assert done.stderr == "lost with it: 2 stored messages, 1 publisher; not delivered: 2 waiting\n"
 
 
 def test_narrow_tables_say_what_they_left_out(shared, shown):

@@ -10,6 +10,7 @@ import pytest
 
 from node import run_program, wait_until
 from origin_host import OriginHost
+from receiver import fail
 from terminal import Terminal
 from test_feature_level import held_node, wait_level
 
@@ -167,11 +168,45 @@ def test_messages_arrive_after_the_plan_to_prune(node, tmp_path):
     terminal = apply_with_a_pause(
         node, tmp_path, {"topics": [ORDERS]}, lambda: node.publish_many(range(20)), "--prune"
     )
-    assert terminal.end() == 1 and "has 20 messages to deliver" in terminal.text()
+    assert terminal.end() == 1 and "would be lost (20 waiting)" in terminal.text()
     assert node.delete("/api/publishers/1?if_settled=true").status == 409
     assert node.delete("/api/publishers/1?if_settled=perhaps").status == 400
     node.kill()
     assert node.start().publisher_state(1)["backlog"] == 20
+
+
+def test_pruning_names_dead_and_scheduled_messages(node, tmp_path, receiver):
+    wait_level(node)
+    receiver.behaviour = fail(422)
+    node.topic()
+    node.publisher(receiver.url, max_attempts=1)
+    node.publish_many(range(3))
+    wait_until(lambda: node.publisher_state(1)["dead"] == 3, "they are dead")
+    assert node.delete("/api/publishers/1?if_settled=true").status == 409
+    node.post("/api/messages", {"topic": "orders", "payload": 1, "schedule_at": "2100-01-01T00:00:00Z"})
+    refused = apply(node, tmp_path, {"topics": [ORDERS]}, "--prune")
+    assert refused.returncode == 1 and "(1 scheduled, 3 dead)" in refused.stderr
+    forced = good(apply(node, tmp_path, {"topics": [ORDERS]}, "--prune", "--discard-backlog"))
+    assert "lost with it: 1 scheduled, 3 dead" in forced
+    assert node.get("/api/publishers/1").status == 404
+
+
+def test_a_dry_run_shows_a_new_value_of_a_header(node, tmp_path, receiver):
+    def run(value, *flags):
+        publisher = {"topic": "orders", "target": receiver.url, "headers": {"x-key": value}}
+        return apply(node, tmp_path, {"topics": [ORDERS], "publishers": [publisher]}, *flags)
+
+    good(run("first"))
+    same = run("first", "--dry-run")
+    assert (same.stdout, same.stderr) == ("nothing to change\n", "")
+    shown = good(run("second", "--dry-run", "--json"))
+    assert [list(each["to"]) for each in json.loads(shown)["changes"]] == [["headers"]]
+    assert "second" not in shown and "first" not in shown
+    node.publish(1)
+    node.wait_backlog(1)
+    assert receiver.arrived()[0].headers["x-key"] == "first"
+    compared = node.post("/api/publishers/1/compare", {"max_attempts": 2, "bearer_token": "t"})
+    assert compared.json()["data"] == {"changes": ["max_attempts", "bearer_token"]}
 
 
 def test_a_cluster_whose_level_is_held(new_node, tmp_path):
@@ -266,7 +301,7 @@ def test_prune_loses_no_backlog_unasked(node, tmp_path):
     assert "0 to delete" in good(apply(node, tmp_path, wanted))
     done = apply(node, tmp_path, wanted, "--prune")
     assert done.returncode == 1
-    assert "1 messages to deliver" in done.stderr and "--discard-backlog" in done.stderr
+    assert "(1 waiting)" in done.stderr and "--discard-backlog" in done.stderr
     assert len(node.get("/api/topics").json()["data"]) == 2
     good(apply(node, tmp_path, wanted, "--prune", "--discard-backlog"))
     (left,) = node.get("/api/topics").json()["data"]

@@ -8,7 +8,7 @@ import pytest
 from marks import release_only
 from node import free_port, run_program, wait_until
 from receiver import fail, ok
-from terminal import run_on_terminal
+from terminal import Terminal, run_on_terminal
 from test_feature_level import held_node, wait_level
 from test_replay import wait_done
 from test_rules import assert_problem
@@ -239,3 +239,38 @@ def test_discard_of_many_shows_their_number_first(node):
     assert (last["action"], last["state"], last["done"]) == ("discard", "done", 0)
     done = run_program("publisher", "discard", url)
     assert (done.returncode, "ID is missing" in done.stderr) == (2, True)
+
+
+def test_only_what_was_confirmed_is_discarded(node, receiver):
+    wait_level(node)
+    node.topic()
+    publisher = node.publisher(receiver.url, active=False)["id"]
+    node.publish_many(range(3))
+    terminal = Terminal("publisher", "discard", publisher, f"--url={node.url}", answer=False)
+    terminal.wait_for(lambda text: "Discard them?" in text, "the question")
+    node.publish_many(range(2))
+    terminal.type("y")
+    assert terminal.end() == 0, terminal.text()
+    assert counts(node, publisher) == {"backlog": 2, "discarded": 3}
+
+
+def test_it_asks_again_if_older_messages_have_come_to_match(node, receiver):
+    wait_level(node)
+    receiver.behaviour = lambda request: (fail(422) if request.body == b"1" else ok)(request)
+    node.topic()
+    publisher = node.publisher(receiver.url, max_attempts=1)["id"]
+    first = node.publish(0)["id"]
+    node.publish(1)
+    wait_until(lambda: counts(node, publisher) == {"dead": 1, "delivered": 1}, "one is dead")
+    terminal = Terminal(
+        "publisher", "discard", publisher, "--state=dead", f"--url={node.url}", answer=False
+    )
+    terminal.wait_for(lambda text: "Discard them?" in text, "the question")
+    receiver.behaviour = fail(422)
+    node.post(f"/api/publishers/{publisher}/replay", {"from": first, "to": first})
+    wait_until(lambda: counts(node, publisher).get("dead") == 2, "the older one is dead, too")
+    terminal.type("y")
+    terminal.wait_for(lambda text: text.count("Discard them?") == 2, "a second question")
+    terminal.type("n")
+    assert terminal.end() == 1 and "2 undelivered" in terminal.text()
+    assert counts(node, publisher)["dead"] == 2

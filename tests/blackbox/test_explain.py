@@ -83,6 +83,7 @@ def test_paused(node, receiver):
     assert told["details"]["paused_by"] == "anonymous" and "by anonymous" in told["text"]
     state = node.publisher_state(publisher)
     assert (told["since"], "anonymous") == (state["state_since"], state["paused_by"])
+    assert told["diagnosis"] == state["diagnosis"] and told["diagnosis"]["detail"] == "holiday"
     node.post(f"/api/publishers/{publisher}/resume")
     assert node.publisher_state(publisher)["paused_by"] is None
 

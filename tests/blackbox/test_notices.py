@@ -1,11 +1,14 @@
 """The topic postoffice.events: the system's own events, delivered like any message."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
+import pytest
 from certificates import client_context
 from node import Node, free_port, wait_until
-from receiver import fail
+from receiver import fail, hang
+from test_clock import Clock, library
 
 EVENTS = "postoffice.events"
 
@@ -55,6 +58,42 @@ def test_publishers_in_trouble(node, receiver, new_receiver):
     assert "hidden" not in json.dumps(notices(receiver))
     filtered = [each for each in only_dead.arrived() if not each.path.endswith("/new")]
     assert {json.loads(each.body)["type"] for each in filtered} == {"delivery.dead"}
+
+
+def test_a_crash_that_makes_deliveries_ambiguous_is_told(node, receiver, new_receiver):
+    subscribe(node, receiver)
+    node.topic("orders")
+    silent = new_receiver(hang)
+    careful = node.publisher(silent.url, guarantee="at_most_once", seconds_timeout=3600)["id"]
+    node.publish_many(range(3))
+    wait_until(lambda: len(silent.arrived()) == 3, "they are in flight")
+    node.kill()
+    node.start()
+    wait_notice(receiver, "delivery.ambiguous", publisher=careful)
+    assert node.publisher_state(careful)["diagnosis"]["cause"] == "ambiguous"
+    labels = f'{{publisher="{careful}",topic="orders"'
+    wanted = [f"_ambiguous_total{labels}}} 3\n", f'_diagnosis{labels},cause="ambiguous"}} 1\n']
+    wait_until(lambda: all(each in node.get("/metrics").body.decode() for each in wanted), "metrics")
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_an_old_backlog_is_told_with_its_cause(new_node, receiver, new_receiver, tmp_path):
+    clock = Clock(tmp_path, "+0")
+    node = new_node(prefix=clock.prefix)
+    node.topic("orders")
+    rejecting = node.publisher(new_receiver(fail(422, body=b"hidden")).url)["id"]
+    with ThreadPoolExecutor(20) as pool:  # They fill more than one page of the search.
+        targets = [f"{receiver.url}/{number}" for number in range(101)]
+        paused = sorted(pool.map(lambda url: node.publisher(url, active=False)["id"], targets))
+    node.publish(1)
+    wait_until(lambda: node.publisher_state(rejecting)["last_error"], "it is rejected")
+    clock.set("+2h")
+    subscribe(node, receiver)
+    assert "with 422" in wait_notice(receiver, "backlog.old", publisher=rejecting)["text"]
+    last = wait_notice(receiver, "backlog.old", publisher=paused[-1], cause="paused")
+    assert last["command"] == f"postoffice publisher resume {paused[-1]}"
+    assert "hidden" not in json.dumps(notices(receiver))
 
 
 def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, authority):

@@ -70,7 +70,7 @@ def test_a_rate_limit_of_nginx_is_found(node, nginx, receiver, status):
 
     wait_until(lambda: reason().startswith("throttled to about"), "it is throttled")
     assert [row["id"] for row in node.get("/api/publishers?state=throttled").json()["data"]] == [1]
-    assert "the target takes no more" in run_program("status", "--url", node.url).stdout
+    assert "The target takes no more" in run_program("status", "--url", node.url).stdout
     node.wait_backlog(publisher)
     state = node.publisher_state(publisher)
     assert (state["delivered"], state["dead"], state["state"]) == (300, 0, "active")

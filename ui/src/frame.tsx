@@ -253,6 +253,20 @@ function HeldUp() {
     )
 }
 
+function Undecided() {
+    const ambiguous = useLongestWaiting().data.value?.totals.ambiguous ?? 0
+    if (ambiguous === 0) return null
+    return (
+        <span class="held">
+            {' '}
+            <Mark shape="diamond" tone="doubt" />
+            <a href="dead">
+                <b>Decide on {counted(ambiguous, 'ambiguous delivery', 'ambiguous deliveries')}</b>
+            </a>
+        </span>
+    )
+}
+
 function Top() {
     const health = useHealth()
     return (
@@ -262,6 +276,7 @@ function Top() {
                 {health.strong === '' ? null : <b>{health.strong} </b>}
                 {health.rest}
                 {health.grave || !may('read') ? null : <HeldUp />}
+                {health.grave || !may('read') ? null : <Undecided />}
                 <Spoken text={`${health.strong} ${health.rest}`} />
             </p>
             {may('read') ? <SearchBox small /> : null}

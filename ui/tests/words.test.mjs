@@ -265,35 +265,40 @@ const publisher = {
     oldest_undelivered_at: null,
     last_delivered_at: '2026-12-18T16:05:58.000Z',
     last_error: null,
+    diagnosis: null,
 }
 const failed = { at: '2026-12-18T18:18:52.000Z', status: 503, class: 'http_5xx', text: 'no' }
 const old = '2026-12-18T16:06:02.000Z'
+const diagnosis = (cause, more) => ({ cause, text: 'So it is.', advice: 'Do this.', detail: null, done_at: null, ...more })
 
-test('a publisher says why its messages wait', async () => {
+test('a list shows the node’s diagnosis of a publisher', async () => {
     const { standing } = await load('words/reason.ts')
     const says = (changes) => standing({ ...publisher, ...changes }, now, local)
     assert.equal(says({}).word, 'Delivers')
-    const open = says({
-        state: 'circuit_open',
-        backlog: 48211,
-        last_error: failed,
-        next_attempt_at: '2026-12-18T18:20:52.000Z',
-    })
-    assert.equal(open.why, 'Answers 503 Service Unavailable. Nothing has got through since 17:05:58.')
-    assert.equal(open.next, 'in 38 s')
-    assert.equal(says({ state: 'paused', paused_by: 'maria', state_reason: 'CRM', backlog: 3 }).why, '“CRM”')
-    assert.equal(says({ state: 'paused', paused_by: null, backlog: 3 }).word, 'Paused by the target')
-    assert.equal(says({ state: 'paused', paused_by: 'maria' }).held, false)
-    const slow = { backlog: 7204, oldest_undelivered_at: old, rate_per_second: 19, published_per_second: 23 }
-    assert.equal(
-        says({ ...slow, in_flight: 16, latency_ms: 800 }).why,
-        'All 16 requests are in use and take 800 ms each: 19/s leave, 23/s come.',
-    )
-    assert.match(says({ ...slow, rate_limit_per_second: 20 }).why, /^Sends 20\/s, as its limit says/)
-    const drains = says({ ...slow, rate_per_second: 43 })
+    const fails = says({ backlog: 1, diagnosis: diagnosis('failing'), next_attempt_at: '2026-12-18T18:20:52.000Z' })
+    assert.deepEqual([fails.word, fails.why, fails.next, fails.held], ['Fails', 'So it is. Do this.', 'in 38 s', true])
+    const paused = { state: 'paused', paused_by: 'maria', diagnosis: diagnosis('paused', { detail: 'CRM' }) }
+    assert.equal(says({ ...paused, backlog: 3 }).why, '“CRM”')
+    assert.equal(says(paused).held, false)
+    assert.equal(says({ backlog: 3, diagnosis: diagnosis('dead') }).held, false)
+    const drains = says({ backlog: 7204, diagnosis: diagnosis('slow', { done_at: '2026-12-18T18:26:20.000Z' }) })
     assert.equal(drains.word, 'Catches up')
-    assert.match(drains.why, /done in about 6 min/)
-    assert.equal(says({ ...slow, oldest_undelivered_at: '2026-12-18T18:20:00Z' }).word, 'Delivers')
+    assert.match(drains.why, /caught up in about 6 min/)
+})
+
+test('a publisher is said to deliver only if it does', async () => {
+    const { verdict } = await load('words/verdict.ts')
+    const title = (changes, leaderless = false) => verdict({ ...publisher, ...changes }, now, local, leaderless).title
+    assert.equal(title({}), 'It delivers normally')
+    assert.equal(title({ last_delivered_at: null, backlog: 1 }), 'It is ready')
+    assert.equal(title({ diagnosis: diagnosis('ambiguous') }), 'So it is')
+    assert.match(title({ last_error: failed }), /last attempt has failed/)
+    assert.match(title({}, true), /no node leads/)
+})
+
+test('each kind of undelivered message is named before a deletion', async () => {
+    const { losses } = await load('words/losses.ts')
+    assert.equal(losses({ backlog: 0, scheduled: 1, dead: 16, ambiguous: 2 }), '1 scheduled, 16 dead and 2 ambiguous')
 })
 
 test('attempts are counted as people say it', async () => {
@@ -426,13 +431,14 @@ test('a node falls behind when its lag has grown for a while', async () => {
 test('a publisher’s page begins with what is the matter', async () => {
     const { verdict } = await load('words/verdict.ts')
     const says = (changes) => verdict({ ...publisher, ...changes }, now, local)
-    assert.equal(says({}).title, 'It delivers normally')
-    assert.equal(says({ last_delivered_at: null }).title, 'It is ready')
-    const paused = says({ state: 'paused', paused_by: 'maria', state_reason: 'CRM', backlog: 3 })
+    const pause = { state: 'paused', diagnosis: diagnosis('paused', { detail: 'CRM' }) }
+    const paused = says({ ...pause, paused_by: 'maria', backlog: 3 })
     assert.equal(paused.title, 'Paused by maria since 17:05:58')
-    assert.equal(paused.text, '“CRM”. 3 messages wait until it is resumed. Nothing is lost.')
-    assert.match(says({ state: 'paused', paused_by: 'anonymous' }).title, /^Paused since/)
-    assert.match(says({ state: 'paused', paused_by: null }).title, /^Paused by the target since/)
+    assert.equal(paused.text, '“CRM”. 3 messages wait until it is resumed.')
+    assert.match(says({ ...pause, paused_by: 'anonymous' }).title, /^Paused since/)
+    assert.equal(says({ ...pause, paused_by: null }).title, 'So it is')
+    // An older leader gives no diagnosis.
+    assert.equal(says({ state: 'circuit_open', diagnosis: undefined }).title, 'Circuit open')
 })
 
 test('commands quote what people have typed', async () => {

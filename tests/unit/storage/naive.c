@@ -173,7 +173,7 @@ struct command_result naive_publisher_delete(struct naive *naive, uint32_t id)
 
 struct command_result naive_publisher_delete_settled(struct naive *naive, uint32_t id)
 {
-    return naive_find(naive, id) != NULL && naive_has_backlog(naive, id)
+    return naive_find(naive, id) != NULL && naive_is_unsettled(naive, id)
                ? naive_answer(naive, ERR_CONFLICT)
                : naive_publisher_delete(naive, id);
 }

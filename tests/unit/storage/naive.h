@@ -207,7 +207,7 @@ struct command_result naive_publisher_update(struct naive *naive,
                                              const struct command_publisher_update *update);
 struct command_result naive_publisher_delete(struct naive *naive, uint32_t id);
 struct command_result naive_publisher_delete_settled(struct naive *naive, uint32_t id);
-bool naive_has_backlog(const struct naive *naive, uint32_t id);
+bool naive_is_unsettled(const struct naive *naive, uint32_t id);
 struct command_result naive_pause(struct naive *naive, uint32_t id, bool paused);
 struct command_result naive_circuit(struct naive *naive, const struct command_circuit *circuit);
 struct command_result naive_messages(struct naive *naive, const struct message *messages,

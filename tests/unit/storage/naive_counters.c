@@ -67,12 +67,22 @@ static struct tally tally_of(const struct naive *naive, uint32_t id)
     return tally;
 }
 
-bool naive_has_backlog(const struct naive *naive, uint32_t id)
+static bool has_backlog(const struct naive *naive, uint32_t id)
 {
     struct tally tally = tally_of(naive, id);
     return tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] + tally.of[NAIVE_WAITING] +
                tally.of[NAIVE_PARKED] >
            0;
+}
+
+bool naive_is_unsettled(const struct naive *naive, uint32_t id)
+{
+    struct tally tally = tally_of(naive, id);
+    uint64_t others = tally.of[NAIVE_DEAD] + tally.of[NAIVE_AMBIGUOUS];
+    for (uint64_t m = 1; m <= naive->sequence; m++)
+        others += naive->messages[m].topic_id == naive->publishers[id].topic_id &&
+                  naive->messages[m].position == 0;
+    return has_backlog(naive, id) || (naive->has_level_5 && others > 0);
 }
 
 bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,

@@ -17,6 +17,7 @@ import { host } from '../words/target.ts'
 interface Tried {
     matched: number
     complete: boolean
+    last_id: number | null
     sample: MessageListed[]
 }
 
@@ -192,7 +193,7 @@ export function Bulk(props: {
     publisher: Publisher
     selection: Selection
     action: 'send' | 'discard'
-    /** Why they failed, when it is the same for all. */
+    /** Why the last of them failed. */
     failure?: { status: number | null; class: string } | undefined
     /** It was closed, before it had begun or since. */
     onClose: (begun: boolean) => void
@@ -201,6 +202,7 @@ export function Bulk(props: {
     const [tried, setTried] = useState<Tried | undefined>()
     const [replay, setReplay] = useState<Replay | undefined>()
     const { busy, problem, run } = useAction()
+    const [grown, setGrown] = useState(false)
     // Pressed again after a lost answer, it starts no second replay.
     const [key] = useState(newKey)
     const path = `api/publishers/${publisher.id}/replay`
@@ -209,12 +211,26 @@ export function Bulk(props: {
     const body: Query & Record<string, unknown> = {
         ...(selection as Query),
         ...(discards ? { action: 'discard' } : {}),
+        // Messages that arrive after the count are left alone.
+        ...(tried?.last_id == null ? {} : { to: tried.last_id }),
     }
+    const countNow = () => ask<Tried>(path, { method: 'POST', body: { ...body, dry_run: true } })
     useEffect(() => {
         void run(async () => {
-            setTried(await ask<Tried>(path, { method: 'POST', body: { ...body, dry_run: true } }))
+            setTried(await countNow())
         })
     }, [])
+    // Older messages may have come to match since they were counted, for example as dead letters.
+    const start = async (): Promise<void> => {
+        const again = tried?.complete === true ? await countNow() : undefined
+        if (again !== undefined && again.matched > (tried?.matched ?? 0)) {
+            setTried(again)
+            setGrown(true)
+            return
+        }
+        const headers = { 'idempotency-key': key }
+        setReplay(await ask<Replay>(path, { method: 'POST', body, headers }))
+    }
     const close = (): void => {
         props.onClose(replay !== undefined)
     }
@@ -247,7 +263,7 @@ export function Bulk(props: {
                         </p>
                     ) : answered === '' ? null : (
                         <p>
-                            Each of them had failed with <b>{answered}</b>: they will fail again
+                            The last failure was <b>{answered}</b>: they will fail again
                             unless something has changed.{' '}
                             {first === undefined ? null : (
                                 <TryOne publisher={publisher} message={first} />
@@ -286,6 +302,9 @@ export function Bulk(props: {
                             If you stop it, queued messages are still sent.
                         </p>
                     )}
+                    {!grown ? null : (
+                        <p role="alert">Nothing was done: more messages match now. Confirm the new number.</p>
+                    )}
                     {word.field}
                     <Trouble problem={problem} />
                     {/* Its key: else the samples take its place, and the focus is lost. */}
@@ -299,11 +318,7 @@ export function Bulk(props: {
                             aria-busy={busy}
                             disabled={matched === 0 || !word.ready}
                             onClick={() => {
-                                if (busy) return
-                                void run(async () => {
-                                    const headers = { 'idempotency-key': key }
-                                    setReplay(await ask<Replay>(path, { method: 'POST', body, headers }))
-                                })
+                                if (!busy) void run(start)
                             }}
                         >
                             {discards ? 'Discard' : 'Send'}{' '}

@@ -7,6 +7,8 @@ import { go } from '../state/route.ts'
 export function Delete(props: {
     title: string
     loses: string
+    /** What is lost is not known yet. */
+    counting?: boolean
     /** The word to type; undefined: none is needed. */
     word: string | undefined
     path: string
@@ -21,6 +23,7 @@ export function Delete(props: {
             onClose={props.onClose}
             word={props.word}
             grave
+            disabled={props.counting === true}
             button="Delete"
             action={async () => {
                 await ask(props.path, { method: 'DELETE', query: props.query ?? {} })

@@ -381,6 +381,32 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/publishers/{id}/compare": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The publisher's id.
+                 * @example 1
+                 */
+                id: number;
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Name the options that a change would alter
+         * @description Takes the body of a PATCH and changes nothing. It also compares the values that are masked.
+         */
+        post: operations["comparePublisher"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/publishers/{id}/rotate-secret": {
         parameters: {
             query?: never;
@@ -1342,6 +1368,8 @@ export interface components {
             published_per_second: number | null;
             /** @description Mean duration of its requests in the last one or two minutes; null without any, and with consistency=local. */
             latency_ms: number | null;
+            /** @description null: nothing is the matter. */
+            diagnosis: components["schemas"]["Diagnosis"] | null;
             /** @description Only in the answer to a test. */
             test?: components["schemas"]["Attempt"];
         };
@@ -1494,6 +1522,24 @@ export interface components {
             public_id: components["schemas"]["PublicId"];
             warnings?: components["schemas"]["Warnings"];
         };
+        /** @description What is the matter with a publisher, and what helps. */
+        Diagnosis: {
+            /** @enum {unknown} */
+            cause: "paused" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
+            /** @description One sentence. */
+            text: string;
+            /** @description The reason of a pause, or the text of the last failure. */
+            detail: string | null;
+            /** @description The next step. */
+            advice: string;
+            /** @description A command for that step. */
+            command: string;
+            /**
+             * Format: date-time
+             * @description When the backlog will be gone at the present rates; null: it does not shrink.
+             */
+            done_at: string | null;
+        };
         Explanation: {
             message: number;
             publisher: number;
@@ -1506,6 +1552,8 @@ export interface components {
             since: string | null;
             /** Format: date-time */
             next_attempt_at: string | null;
+            /** @description What holds up the publisher, while the message waits for it. */
+            diagnosis: components["schemas"]["Diagnosis"] | null;
             /** @description Details of the reason. */
             details: {
                 attempts: number;
@@ -1678,6 +1726,8 @@ export interface components {
             matched: number;
             /** @description false: not all messages were examined. */
             complete: boolean;
+            /** @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches. */
+            last_id: number | null;
             sample: components["schemas"]["MessageListed"][];
         };
         NewMember: {
@@ -2913,7 +2963,7 @@ export interface operations {
     deletePublisher: {
         parameters: {
             query?: {
-                /** @description true: only if its backlog is 0 in that moment; otherwise 409. Needs feature level 4. */
+                /** @description true: only if it has no waiting, scheduled, dead or ambiguous messages in that moment; otherwise 409. Needs feature level 4, which looks only at waiting ones. */
                 if_settled?: boolean;
             };
             header?: {
@@ -3196,6 +3246,56 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    comparePublisher: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The publisher's id.
+                 * @example 1
+                 */
+                id: number;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "max_in_flight": 4
+                 *     }
+                 */
+                "application/json": components["schemas"]["PublisherChange"];
+            };
+        };
+        responses: {
+            /** @description The names of the options that differ. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: {
+                            changes: string[];
+                        };
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];

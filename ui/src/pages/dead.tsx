@@ -1,8 +1,8 @@
 /* Dead letters, by publisher and cause; below, ambiguous deliveries. */
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { Bulk } from '../actions/bulk.tsx'
 import { queryText } from '../api/request.ts'
-import type { Publisher, PublisherError, PublisherPage } from '../api/schema.ts'
+import type { MessagePage, Publisher, PublisherError, PublisherPage } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
 import { NameLink } from '../parts/name.tsx'
 import { Time } from '../parts/time.tsx'
@@ -47,6 +47,45 @@ function Decide(props: {
                 Discard…
             </button>
         </td>
+    )
+}
+
+/** The dead letters with one cause. A search counts them: the publisher's errors also count those
+ * that were sent again or discarded since. */
+function Cause({ publisher, error, ask }: { publisher: Publisher; error: PublisherError; ask: Ask }) {
+    const of = { class: error.class, ...(error.status === null ? {} : { status: error.status }) }
+    const query = { publisher: publisher.id, state: 'dead', ...of }
+    const search = useResource<MessagePage>('api/messages', { ...query, limit: step }, {})
+    const found = search.data.value
+    useEffect(() => {
+        void search.refresh()
+    }, [publisher.dead])
+    const more = found?.next_cursor != null
+    if (found === undefined || (found.data.length === 0 && !more)) return null
+    return (
+        <tr class="part">
+            <td class="wide">
+                <b>{outcome(error.status, error.class)[0]}</b> {outcome(error.status, error.class)[1]}
+                <span class="why clip">
+                    <code>
+                        <bdi>{error.text}</bdi>
+                    </code>
+                </span>
+            </td>
+            <td class="number" data-name="Messages">
+                <a href={`messages${queryText(query)}`}>
+                    {count(found.data.length)}
+                    {more ? '+' : ''}
+                </a>
+            </td>
+            <td class="number" data-name="First">
+                <Time at={error.first_at} />
+            </td>
+            <td class="number" data-name="Last">
+                <Time at={error.last_at} />
+            </td>
+            <Decide publisher={publisher} selection={{ state: ['dead'], ...of }} failure={error} ask={ask} />
+        </tr>
     )
 }
 
@@ -102,44 +141,14 @@ function Causes(props: { publisher: Publisher; ask: Ask }) {
             </tr>
             {!split
                 ? null
-                : errors.map((error) => {
-                      const of = {
-                          class: error.class,
-                          ...(error.status === null ? {} : { status: error.status }),
-                      }
-                      return (
-                          <tr key={`${error.class} ${String(error.status)}`} class="part">
-                              <td class="wide">
-                                  <b>{outcome(error.status, error.class)[0]}</b>{' '}
-                                  {outcome(error.status, error.class)[1]}
-                                  <span class="why clip">
-                                      <code>
-                                          <bdi>{error.text}</bdi>
-                                      </code>
-                                  </span>
-                              </td>
-                              <td class="number" data-name="Messages">
-                                  <a
-                                      href={`messages${queryText({ publisher: publisher.id, state: 'dead', ...of })}`}
-                                  >
-                                      {count(error.dead)}
-                                  </a>
-                              </td>
-                              <td class="number" data-name="First">
-                                  <Time at={error.first_at} />
-                              </td>
-                              <td class="number" data-name="Last">
-                                  <Time at={error.last_at} />
-                              </td>
-                              <Decide
-                                  publisher={publisher}
-                                  selection={{ state: ['dead'], ...of }}
-                                  failure={error}
-                                  ask={props.ask}
-                              />
-                          </tr>
-                      )
-                  })}
+                : errors.map((error) => (
+                      <Cause
+                          key={`${error.class} ${String(error.status)}`}
+                          publisher={publisher}
+                          error={error}
+                          ask={props.ask}
+                      />
+                  ))}
         </>
     )
 }

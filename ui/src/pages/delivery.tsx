@@ -145,6 +145,11 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
             <p>
                 <bdi>{text}</bdi>
             </p>
+            {explanation?.diagnosis == null ? null : (
+                <p class="soft">
+                    {explanation.diagnosis.text} {explanation.diagnosis.advice}
+                </p>
+            )}
             {!failedBefore ? null : (
                 <ol class="tries">
                     {history.map((attempt, index) => (

@@ -51,9 +51,8 @@ function Way(props: { message: Message }) {
             <li>
                 <small>Delivered</small>
                 {wanted.length === 0
-                    ? 'to nobody'
+                    ? 'to no present publisher'
                     : `to ${done.length} of ${counted(wanted.length, 'publisher')}`}
-                <small>{message.deliveries.length === 0 ? 'it has no publisher' : ''}</small>
             </li>
             {first === undefined ? null : (
                 <li>
@@ -277,7 +276,8 @@ export function MessagePage(props: { id: string }) {
                             </div>
                             {message.deliveries.length === 0 ? (
                                 <p class="soft">
-                                    The topic had no publisher when this message arrived.{' '}
+                                    No publisher has this message: the topic had none when it arrived, or
+                                    they were deleted since.{' '}
                                     <a href={topicPage(message.topic)}>The topic</a>
                                 </p>
                             ) : null}

@@ -1,6 +1,6 @@
 /* The first page: whether messages flow, what is held up and why, and what was
  * changed before. */
-import type { Page, PublisherPage } from '../api/schema.ts'
+import type { Page, PublisherPage, Topic } from '../api/schema.ts'
 import { Figures } from '../parts/figures.tsx'
 import { Flow } from '../parts/flow.tsx'
 import { Loaded } from '../parts/loaded.tsx'
@@ -19,10 +19,13 @@ import { lastDay } from '../words/day.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
 import { count, counted, rate } from '../words/number.ts'
+import { recoveryTrouble } from '../words/recovery.ts'
 import { topicPage } from '../words/target.ts'
 
 const changesShown = 12
 const trendPoints = 30
+const topicsWatched = 1000
+const recoveriesShown = 5
 
 /** How fast the backlog grows, a second, over the last minute. */
 function trend(series: Series | undefined): number {
@@ -160,6 +163,33 @@ function HeldUp(props: { page: PublisherPage }) {
     )
 }
 
+/** Messages that wait at an origin host are in no backlog. */
+function Recoveries() {
+    const topics = useResource<Page<Topic>>('api/topics', { limit: topicsWatched }, { poll: true, on: ['topic'] })
+    const failing = topics.data.value?.data.filter((topic) => recoveryTrouble(topic) !== undefined) ?? []
+    return (
+        <>
+            {failing.slice(0, recoveriesShown).map((topic) => (
+                <p key={topic.id} class="notice" role="status">
+                    <span>
+                        Topic{' '}
+                        <a href={topicPage(topic.name)}>
+                            <bdi>{topic.name}</bdi>
+                        </a>
+                        : <bdi>{recoveryTrouble(topic)}</bdi>
+                    </span>
+                </p>
+            ))}
+            {failing.length <= recoveriesShown ? null : (
+                <p class="soft">
+                    Recovery has trouble in {count(failing.length - recoveriesShown)} more.{' '}
+                    <a href="topics">All topics</a>
+                </p>
+            )}
+        </>
+    )
+}
+
 /** What happened, the newest first, each with its subject and who did it. */
 function Changes(props: { of: Happened[] }) {
     return (
@@ -232,6 +262,7 @@ export function Overview() {
                     leads.
                 </p>
             ) : null}
+            <Recoveries />
             <Loaded of={publishers}>
                 {(page) =>
                     page.totals.publishers === 0 ? (

@@ -12,6 +12,7 @@ import { Mark } from '../parts/mark.tsx'
 import { Name } from '../parts/name.tsx'
 import { Age } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
+import { leaderless } from '../state/connection.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
 import { here, title } from '../state/route.ts'
 import { may } from '../state/session.ts'
@@ -56,9 +57,8 @@ function Before(props: { publisher: One; happened: Happened[] }) {
 
 function Verdict(props: { publisher: One; happened: Happened[] }) {
     const { publisher } = props
-    const says = verdict(publisher, now.value, zone.value)
+    const says = verdict(publisher, now.value, zone.value, leaderless.value)
     const error = publisher.last_error
-    const grave = says.tone === 'bad' || says.tone === 'hold'
     const next = publisher.next_attempt_at
     // When it had failed last before it was tried by hand.
     const [tried, setTried] = useState<string | null | undefined>()
@@ -74,6 +74,16 @@ function Verdict(props: { publisher: One; happened: Happened[] }) {
                 <h2 id="verdict">
                     <Mark shape={says.mark} tone={says.tone} /> {says.title}
                 </h2>
+                {says.advice === '' ? null : (
+                    <p>
+                        <b>{says.advice}</b>{' '}
+                        {says.concerns === undefined ? null : (
+                            <a href={`messages${queryText({ publisher: publisher.id, state: says.concerns })}`}>
+                                Show the {says.concerns} messages
+                            </a>
+                        )}
+                    </p>
+                )}
                 <p>
                     <bdi>{says.text}</bdi>
                 </p>
@@ -93,7 +103,7 @@ function Verdict(props: { publisher: One; happened: Happened[] }) {
                     )}
                 </div>
             )}
-            {error === null || !grave ? null : (
+            {error === null || !says.quotes ? null : (
                 <pre class="said">
                     {error.at === null ? '' : `${moment(new Date(error.at), now.value, zone.value)}  `}
                     {outcome(error.status, error.class).join(' ').trim()}

@@ -3,22 +3,37 @@ import { useState } from 'preact/hooks'
 import { Delete } from '../actions/delete.tsx'
 import { ask } from '../api/request.ts'
 import type { Publisher } from '../api/schema.ts'
+import { ActionDialog } from '../parts/action-dialog.tsx'
 import { ActionButton } from '../parts/action.tsx'
 import { textsOf } from '../parts/form.tsx'
 import { SecretOnce } from '../parts/secret.tsx'
 import { Time } from '../parts/time.tsx'
+import { useCluster } from '../state/overall.ts'
 import { refreshAll } from '../state/resource.ts'
 import { may } from '../state/session.ts'
-import { counted } from '../words/number.ts'
+import { losses, undelivered } from '../words/losses.ts'
 import { publisherName } from '../words/target.ts'
 import { publisherOptions } from './options.ts'
 
 const typedBeyond = 100
+/** From this feature level on, the node can refuse a deletion if a message has come meanwhile. */
+const settledLevel = 4
 
 export function Settings(props: { publisher: Publisher }) {
     const { publisher } = props
     const [secret, setSecret] = useState<string | undefined>()
     const [deleting, setDeleting] = useState(false)
+    const [rotating, setRotating] = useState(false)
+    const level = useCluster().data.value?.level ?? 0
+    const lost = undelivered(publisher)
+    const rotate = async (): Promise<void> => {
+        const rotated = await ask<Publisher>(`api/publishers/${publisher.id}/rotate-secret`, {
+            method: 'POST',
+            body: {},
+        })
+        setRotating(false)
+        setSecret(rotated.secret ?? '')
+    }
     const texts = textsOf(publisherOptions, publisher)
     const hidden = (name: string): boolean =>
         (publisher as unknown as Record<string, unknown>)[name] === '***'
@@ -59,17 +74,13 @@ export function Settings(props: { publisher: Publisher }) {
                     <a class="button" href={`publishers/${publisher.id}/edit`}>
                         Edit
                     </a>
-                    <ActionButton
-                        action={async () => {
-                            const rotated = await ask<Publisher>(
-                                `api/publishers/${publisher.id}/rotate-secret`,
-                                { method: 'POST', body: {} },
-                            )
-                            setSecret(rotated.secret ?? '')
-                        }}
-                    >
-                        {publisher.secret === null ? 'Sign requests' : 'Rotate secret'}
-                    </ActionButton>
+                    {publisher.secret === null ? (
+                        <ActionButton action={rotate}>Sign requests</ActionButton>
+                    ) : (
+                        <button type="button" onClick={() => setRotating(true)}>
+                            Rotate secret…
+                        </button>
+                    )}
                     <button
                         type="button"
                         class="grave"
@@ -80,6 +91,20 @@ export function Settings(props: { publisher: Publisher }) {
                         Delete…
                     </button>
                 </div>
+            )}
+            {!rotating ? null : (
+                <ActionDialog
+                    title="Rotate the signing secret?"
+                    button="Rotate"
+                    grave
+                    action={rotate}
+                    onClose={() => setRotating(false)}
+                >
+                    <p>
+                        The old secret signs for one more day. After that the receiver refuses all
+                        requests, unless you have given it the new one.
+                    </p>
+                </ActionDialog>
             )}
             {secret === undefined ? null : (
                 <SecretOnce
@@ -100,11 +125,12 @@ export function Settings(props: { publisher: Publisher }) {
                 <Delete
                     title={`Delete ${publisherName(publisher)}?`}
                     loses={
-                        publisher.backlog === 0
-                            ? 'Nothing waits for it. What it delivered stays in the search.'
-                            : `${counted(publisher.backlog, 'waiting message')} will not be delivered there.`
+                        lost === 0
+                            ? 'Nothing waits for it, and it has no dead letters. The messages stay in the topic, without the record of their deliveries there.'
+                            : `${losses(publisher)} ${lost === 1 ? 'message' : 'messages'} will not be delivered there, and can’t be sent again.`
                     }
-                    word={publisher.backlog > typedBeyond ? String(publisher.backlog) : undefined}
+                    word={lost > typedBeyond ? publisher.topic : undefined}
+                    query={lost === 0 && level >= settledLevel ? { if_settled: 'true' } : {}}
                     path={`api/publishers/${publisher.id}`}
                     back="publishers"
                     onClose={() => {

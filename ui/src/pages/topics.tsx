@@ -6,13 +6,16 @@ import type { Page, PublisherPage, Topic } from '../api/schema.ts'
 import { Figures } from '../parts/figures.tsx'
 import { Flow } from '../parts/flow.tsx'
 import { Loaded } from '../parts/loaded.tsx'
+import { Mark } from '../parts/mark.tsx'
 import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
 import { may, seesAll } from '../state/session.ts'
 import { duration } from '../words/duration.ts'
+import { losses } from '../words/losses.ts'
 import { bytes, count, counted, rate } from '../words/number.ts'
+import { recoveryTrouble } from '../words/recovery.ts'
 import { topicPage } from '../words/target.ts'
 import { MissingTopic } from './missing.tsx'
 
@@ -30,12 +33,6 @@ function Recovery({ of: recovery }: { of: Topic['recovery'] }) {
                 <>
                     , next <Time at={recovery.next_poll_at} />
                 </>
-            )}
-            {recovery.last_error === null ? null : (
-                <div class={fails ? 'bad' : 'soft'}>
-                    {recovery.waiting === 0 ? null : `${count(recovery.waiting)} waiting there: `}
-                    <bdi>{recovery.last_error}</bdi>
-                </div>
             )}
         </>
     )
@@ -144,6 +141,12 @@ export function Topics() {
                                                     <bdi>{topic.name}</bdi>
                                                 </b>
                                             </a>
+                                            {recoveryTrouble(topic) === undefined ? null : (
+                                                <span class="why">
+                                                    <Mark shape="triangle" tone="bad" />{' '}
+                                                    <bdi>{recoveryTrouble(topic)}</bdi>
+                                                </span>
+                                            )}
                                         </td>
                                         <td class="number" data-name="Published">
                                             {(topic.published_per_second ?? 0) === 0
@@ -228,6 +231,25 @@ function Publishers(props: { topic: string }) {
     )
 }
 
+function DeleteTopic({ topic, onClose }: { topic: Topic; onClose: () => void }) {
+    const totals = useResource<PublisherPage>('api/publishers', { topic: topic.name, limit: 1 }, { poll: true })
+        .data.value?.totals
+    const lost = totals === undefined ? '' : losses({ ...totals, scheduled: topic.scheduled })
+    const goes = `${counted(topic.messages, 'message')} and ${counted(topic.publishers, 'publisher')}`
+    return (
+        <Delete
+            title={`Delete topic ${topic.name}?`}
+            loses={`${goes} are deleted with it. ${lost === '' ? '' : `Not delivered so far: ${lost}. `}This can’t be undone.`}
+            counting={totals === undefined}
+            word={topic.name}
+            path={`api/topics/${encodeURIComponent(topic.name)}`}
+            query={topic.publishers + topic.scheduled > 0 ? { force: 'true' } : {}}
+            back="topics"
+            onClose={onClose}
+        />
+    )
+}
+
 export function TopicPage(props: { name: string }) {
     const path = `topics/${encodeURIComponent(props.name)}`
     const topic = useResource<Topic>(`api/${path}`, {}, { poll: true, on: ['topic'] })
@@ -268,6 +290,11 @@ export function TopicPage(props: { name: string }) {
                             )}
                         </div>
                     </div>
+                    {recoveryTrouble(one) === undefined ? null : (
+                        <p class="notice" role="status">
+                            <bdi>{recoveryTrouble(one)}</bdi>
+                        </p>
+                    )}
                     <Fullness of={one} />
                     <Figures
                         of={[
@@ -330,13 +357,8 @@ export function TopicPage(props: { name: string }) {
                         </dl>
                     </section>
                     {!deleting ? null : (
-                        <Delete
-                            title={`Delete topic ${one.name}?`}
-                            loses={`${counted(one.messages, 'message')} and ${counted(one.publishers, 'publisher')} are deleted with it. This can’t be undone.`}
-                            word={one.name}
-                            path={`api/${path}`}
-                            query={{ force: 'true' }}
-                            back="topics"
+                        <DeleteTopic
+                            topic={one}
                             onClose={() => {
                                 setDeleting(false)
                             }}

@@ -34,14 +34,14 @@ const phrases: Record<number, string> = {
     504: 'Gateway Timeout',
 }
 
-const causes: Record<string, [short: string, sentence: string]> = {
-    timeout: ['No answer in time', 'Does not answer in time.'],
-    connect: ['No connection', 'Takes no connections.'],
-    dns: ['Unknown name', 'Its name has no address.'],
-    tls: ['No secure connection', 'Its certificate or TLS settings are not accepted.'],
-    policy: ['Address not allowed', 'Its address is not allowed by this node’s policy.'],
-    protocol: ['Not HTTP', 'Answers with something that is not HTTP.'],
-    expired: ['Expired', 'Was not delivered in the time that it had.'],
+const causes: Record<string, string> = {
+    timeout: 'No answer in time',
+    connect: 'No connection',
+    dns: 'Unknown name',
+    tls: 'No secure connection',
+    policy: 'Address not allowed',
+    protocol: 'Not HTTP',
+    expired: 'Expired',
 }
 
 /** Writes the usual words of a status: 503 gives "Service Unavailable". */
@@ -53,11 +53,5 @@ export function phrase(status: number): string {
 export function outcome(status: number | null, kind: string | null): [string, string] {
     if (status !== null) return [String(status), phrase(status)]
     if (kind === null) return ['OK', '']
-    return [kind, causes[kind]?.[0] ?? '']
-}
-
-/** Says in a sentence what a target does with requests now. */
-export function behaviour(status: number | null, kind: string): string {
-    if (status !== null) return `Answers ${`${status} ${phrase(status)}`.trim()}.`
-    return causes[kind]?.[1] ?? `Fails: ${kind}.`
+    return [kind, causes[kind] ?? '']
 }

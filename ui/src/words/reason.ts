@@ -1,9 +1,6 @@
-/* Why a publisher's messages wait, in words that name the cause, since when it
- * has been so, and what comes next. */
-import type { Publisher } from '../api/schema.ts'
-import { behaviour } from './answer.ts'
+/* How the node's diagnosis of a publisher looks in a list. The node decides what is the matter. */
+import type { Diagnosis, Publisher } from '../api/schema.ts'
 import { age, duration, moment, type Zone } from './duration.ts'
-import { counted, rate } from './number.ts'
 
 export type Mark =
     | 'disc'
@@ -22,7 +19,7 @@ export interface Standing {
     mark: Mark
     tone: Tone
     word: string
-    /** One or two sentences; empty when there is nothing to say. */
+    /** What is the matter, and what helps; empty when there is nothing to say. */
     why: string
     /** When it is tried again, for a column of its own. */
     next: string
@@ -30,8 +27,24 @@ export interface Standing {
     held: boolean
 }
 
-/** Messages that wait for longer than this are late. */
-export const lateMs = 60_000
+const looks: Record<Diagnosis['cause'], [Mark, Tone, word: string]> = {
+    paused: ['bars', 'soft', 'Paused'],
+    circuit_open: ['triangle', 'bad', 'Circuit open'],
+    retry_after: ['clock', 'hold', 'Throttled'],
+    throttled: ['clock', 'hold', 'Throttled'],
+    rate_limit: ['clock', 'hold', 'Throttled'],
+    blocked: ['triangle', 'bad', 'Blocked'],
+    undecided: ['triangle', 'bad', 'Blocked'],
+    failing: ['triangle', 'bad', 'Fails'],
+    rejected: ['dotted', 'hold', 'Rejected'],
+    retrying: ['dotted', 'hold', 'Retries'],
+    slow: ['half', 'hold', 'Behind'],
+    ordered: ['half', 'hold', 'Behind'],
+    unanswered: ['half', 'hold', 'No answer yet'],
+    queued: ['half', 'hold', 'Behind'],
+    ambiguous: ['diamond', 'hold', 'To be decided'],
+    dead: ['square', 'hold', 'Dead letters'],
+}
 
 function until(text: string | null, now: Date, zone: Zone): string {
     if (text === null) return ''
@@ -41,127 +54,43 @@ function until(text: string | null, now: Date, zone: Zone): string {
     return left < 100_000 ? `in ${duration(Math.ceil(left / 1000) * 1000)}` : `at ${moment(at, now, zone, 'minutes')}`
 }
 
-function lastDelivered(publisher: Publisher, now: Date, zone: Zone): string {
-    return publisher.last_delivered_at === null
-        ? 'Nothing has got through yet.'
-        : `Nothing has got through since ${moment(new Date(publisher.last_delivered_at), now, zone)}.`
+/** Says when the backlog will be gone, if it shrinks. */
+export function done(diagnosis: Diagnosis, now: Date): string {
+    if (diagnosis.done_at === null) return ''
+    return `It will have caught up in about ${age(Math.max(1000, Date.parse(diagnosis.done_at) - now.getTime()))}.`
 }
 
-function slow(publisher: Publisher): string {
-    const sent = publisher.rate_per_second ?? 0
-    const comes = publisher.published_per_second ?? 0
-    const flow = `${rate(sent)}/s leave, ${rate(comes)}/s come`
-    const limit = publisher.rate_limit_per_second
-    if (limit !== null && sent >= 0.9 * limit) {
-        return `Sends ${rate(limit)}/s, as its limit says: ${rate(comes)}/s come.`
-    }
-    const busy = publisher.in_flight ?? 0
-    if (busy > 0 && busy >= publisher.max_in_flight) {
-        const each = publisher.latency_ms ?? (sent > 0 ? (1000 * busy) / sent : null)
-        const requests = busy === 1 ? 'Its one request is in use' : `All ${busy} requests are in use`
-        const takes = busy === 1 ? 'takes' : 'take'
-        return each === null
-            ? `${requests}: ${flow}.`
-            : `${requests} and ${takes} ${duration(each)}${busy === 1 ? '' : ' each'}: ${flow}.`
-    }
-    if (publisher.parked > 0) {
-        return `${counted(publisher.parked, 'message')} ${publisher.parked === 1 ? 'waits' : 'wait'} behind another one of the same key.`
-    }
-    if (publisher.retrying > 0) {
-        return `${counted(publisher.retrying, 'message')} failed and will be tried again.`
-    }
-    return `Sends less than arrives: ${flow}.`
+/** Writes " by maria". Without tokens nobody has a name. */
+export function pausedBy(publisher: Publisher): string {
+    return publisher.paused_by === null || publisher.paused_by === 'anonymous' ? '' : ` by ${publisher.paused_by}`
 }
 
-/** Says whether the publisher waits for a limit of its own. */
-export function isLimited(publisher: Publisher): boolean {
-    return publisher.state_reason?.startsWith('rate_limit_per_') === true
-}
-
-function throttled(publisher: Publisher): string {
-    const reason = publisher.state_reason ?? ''
-    const error = publisher.last_error
-    if (reason.startsWith('throttled to ')) {
-        return `The target takes no more: ${reason}. It goes on by itself.`
-    }
-    if (reason === 'rate_limit_per_minute') {
-        return `Sends ${publisher.rate_limit_per_minute ?? 0} a minute, as its limit says.`
-    }
-    if (isLimited(publisher)) {
-        return `Sends ${rate(publisher.rate_limit_per_second ?? 0)}/s, as its limit says.`
-    }
-    return `${error === null ? 'The target asked to wait' : behaviour(error.status, error.class).replace(/\.$/, '')} with Retry-After. It goes on by itself.`
+/** During an upgrade the leader may be too old for a diagnosis. Its state is shown then. */
+export function diagnosisOf(publisher: Publisher): Diagnosis | null {
+    const { diagnosis, state } = publisher as Partial<Publisher> & Pick<Publisher, 'state'>
+    if (diagnosis !== undefined) return diagnosis
+    const cause = state !== 'active' ? state : publisher.retrying > 0 ? 'retrying' : undefined
+    if (cause === undefined) return null
+    const text = `${looks[cause][2]}.`
+    return { cause, text, detail: publisher.state_reason, advice: '', command: '', done_at: null }
 }
 
 /** Says how a publisher stands. */
 export function standing(publisher: Publisher, now: Date, zone: Zone): Standing {
-    const waits = publisher.backlog > 0
-    const next = waits ? until(publisher.next_attempt_at, now, zone) : ''
-    const error = publisher.last_error
-    switch (publisher.state) {
-        case 'paused':
-            return {
-                mark: 'bars',
-                tone: 'soft',
-                word: pausedBy(publisher.paused_by),
-                why:
-                    publisher.paused_by === null
-                        ? 'It answered 410 Gone: it wants no more messages.'
-                        : publisher.state_reason === null || publisher.state_reason === ''
-                          ? ''
-                          : `“${publisher.state_reason}”`,
-                next: waits ? 'when resumed' : '',
-                held: waits,
-            }
-        case 'circuit_open':
-            return {
-                mark: 'triangle',
-                tone: 'bad',
-                word: 'Circuit open',
-                why: `${error === null ? 'Requests fail.' : behaviour(error.status, error.class)} ${lastDelivered(publisher, now, zone)}`,
-                next,
-                held: waits,
-            }
-        case 'throttled': {
-            return {
-                mark: 'clock',
-                tone: 'hold',
-                word: 'Throttled',
-                why: throttled(publisher),
-                next,
-                held: waits,
-            }
-        }
-        case 'active':
-            return active(publisher, now)
-    }
-}
-
-function pausedBy(name: string | null): string {
-    // Without tokens nobody has a name.
-    if (name === 'anonymous') return 'Paused'
-    return `Paused by ${name ?? 'the target'}`
-}
-
-function active(publisher: Publisher, now: Date): Standing {
-    const oldest = publisher.oldest_undelivered_at
-    const waitedMs = oldest === null ? 0 : now.getTime() - Date.parse(oldest)
-    const sent = publisher.rate_per_second ?? 0
-    const comes = publisher.published_per_second ?? 0
-    if (publisher.backlog === 0 || waitedMs < lateMs) {
+    const diagnosis = diagnosisOf(publisher)
+    if (diagnosis === null) {
         return { mark: 'disc', tone: 'good', word: 'Delivers', why: '', next: '', held: false }
     }
-    // Seconds of jitter between the two rates are no trend.
-    const drains = sent - comes
-    if (drains > 0.02 * sent && drains > 0) {
-        return {
-            mark: 'disc',
-            tone: 'good',
-            word: 'Catches up',
-            why: `${rate(sent)}/s leave, ${rate(comes)}/s come: done in about ${age((1000 * publisher.backlog) / drains)}.`,
-            next: 'now',
-            held: true,
-        }
+    const [mark, tone, word] = looks[diagnosis.cause]
+    const held = publisher.backlog > 0 && diagnosis.cause !== 'dead' && diagnosis.cause !== 'ambiguous'
+    if (diagnosis.cause === 'paused') {
+        const said = publisher.paused_by === null ? diagnosis.text : ''
+        const why = diagnosis.detail === null ? said : `“${diagnosis.detail}”`
+        return { mark, tone, word: `${word}${pausedBy(publisher)}`, why, next: held ? 'when resumed' : '', held }
     }
-    return { mark: 'half', tone: 'hold', word: 'Too slow', why: slow(publisher), next: 'now', held: true }
+    const next = held ? until(publisher.next_attempt_at, now, zone) : ''
+    const why = `${diagnosis.text} ${diagnosis.done_at === null ? diagnosis.advice : done(diagnosis, now)}`
+    return diagnosis.done_at !== null && publisher.state === 'active'
+        ? { mark: 'disc', tone: 'good', word: 'Catches up', why, next, held }
+        : { mark, tone, word, why, next, held }
 }

@@ -47,7 +47,7 @@ test('a stuck publisher is found and helped by keys alone', async (t) => {
     await page.getByRole('table', { name: 'Held up' }).waitFor()
     await page.keyboard.press('Tab')
     await page.keyboard.press('Enter') // Skip to the page.
-    await reach(page, 'Tab', /^(Circuit open|Paused|Throttled|Too slow)/)
+    await reach(page, 'Tab', /^(Circuit open|Paused|Throttled|Behind|Catches up|Fails|Retries|Rejected)/)
     await page.keyboard.press('ArrowUp')
     await reach(page, 'ArrowDown', /keys/)
     await page.keyboard.press('Enter')
@@ -57,7 +57,7 @@ test('a stuck publisher is found and helped by keys alone', async (t) => {
     receiver.answer('/keys', 200)
     await reach(page, 'Tab', /^Try now$/)
     await page.keyboard.press('Enter')
-    await says(page, /It delivers, but 1 message was given up/)
+    await says(page, /1 message was given up/)
     await reach(page, 'Shift+Tab', /^Send 1 dead again…$/)
     await page.keyboard.press('Enter')
     await page.getByRole('dialog', { name: /^Send 1 message again/ }).waitFor()

@@ -83,7 +83,7 @@ test('a test request shows what the target says', async (t) => {
 test('a new secret is shown once, and signs', async (t) => {
     const { made } = await world()
     const page = await visit(t, `publishers/${made.mailer.id}/settings`, { as: 'operate' })
-    await press(page, /Sign requests|Rotate secret/)
+    await press(page, 'Sign requests')
     const dialog = page.getByRole('dialog')
     assert.match(await dialog.locator('pre').innerText(), /^whsec_\S{20,}$/)
     // Only its own button closes it.
@@ -92,7 +92,8 @@ test('a new secret is shown once, and signs', async (t) => {
     await press(page, 'I have it')
     await dialog.waitFor({ state: 'hidden' })
     await says(page, 'set, not shown')
-    await press(page, 'Rotate secret')
+    await press(page, 'Rotate secret…')
+    await press(page, 'Rotate')
     await says(page, /the old one, too/)
 })
 
@@ -318,4 +319,46 @@ test('the form keeps secrets that it does not show, and asks for them when the t
     await press(page, 'Save')
     await page.waitForURL(/publishers\/\d+$/)
     assert.equal((await cluster.api('GET', `/api/publishers/${id}`)).bearer_token, null)
+})
+
+test('dead letters are counted, and only those that were confirmed are discarded', async (t) => {
+    const { cluster, receiver } = await world()
+    receiver.answers.set('/picky', (body) => ({ status: body === '0' ? 400 : 422 }))
+    await cluster.api('POST', '/api/topics', { name: 'picky' })
+    const target = `${receiver.url}/picky`
+    const { id } = await cluster.api('POST', '/api/publishers', { topic: 'picky', target, max_attempts: 1 })
+    const dead = (number) =>
+        until(`${number} are dead`, async () => (await cluster.api('GET', `/api/publishers/${id}`)).dead === number)
+    await cluster.api('POST', '/api/bulk_messages', { topic: 'picky', payload: [0, 1, 2] })
+    await dead(3)
+    const page = await visit(t, `publishers/${id}/settings`, { as: 'operate' })
+    await says(page, '3 messages were given up')
+    await press(page, 'Delete…')
+    await says(page, '3 dead messages will not be delivered there')
+
+    await page.goto('dead')
+    const cause = page.getByRole('row').filter({ has: page.locator(`a[href*="publisher=${id}&"][href*="status=422"]`) })
+    await cause.getByRole('button', { name: 'Discard…' }).click()
+    await page.getByRole('button', { name: 'Discard 2' }).waitFor()
+    await cluster.api('POST', '/api/messages', { topic: 'picky', payload: 3 })
+    await dead(4)
+    await press(page, 'Discard 2')
+    await press(page, 'Close')
+    await dead(2)
+    await cause.getByRole('link', { name: '1', exact: true }).waitFor()
+    await page.goto('about:blank')
+    await cluster.api('DELETE', '/api/topics/picky?force=true')
+})
+
+test('a failing origin host shows in the overview and in the list of topics', async (t) => {
+    const { cluster, receiver } = await world()
+    receiver.answer('/origin/', 500)
+    const topic = { name: 'fetches', origin_host: `${receiver.url}/origin/`, recovery_enabled: true }
+    await cluster.api('POST', '/api/topics', topic)
+    const page = await visit(t, '', { as: 'read' })
+    await says(page, /origin host fails: the answer was 500/)
+    await page.goto('topics')
+    await says(page, /origin host fails: the answer was 500/)
+    await page.goto('about:blank')
+    await cluster.api('DELETE', '/api/topics/fetches')
 })

@@ -1,0 +1,21 @@
+/* What is lost with a publisher. */
+import type { Publisher } from '../api/schema.ts'
+import { count } from './number.ts'
+import { list } from './sentence.ts'
+
+type Counts = Pick<Publisher, 'backlog' | 'scheduled' | 'dead' | 'ambiguous'>
+
+/** Counts the messages that were not delivered. */
+export function undelivered(of: Counts): number {
+    return of.backlog + of.scheduled + of.dead + of.ambiguous
+}
+
+/** Names them: "12 waiting and 3 dead". */
+export function losses(of: Counts): string {
+    const kinds = { waiting: of.backlog, scheduled: of.scheduled, dead: of.dead, ambiguous: of.ambiguous }
+    return list(
+        Object.entries(kinds)
+            .filter(([, number]) => number > 0)
+            .map(([word, number]) => `${count(number)} ${word}`),
+    )
+}
