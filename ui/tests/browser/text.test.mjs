@@ -22,7 +22,8 @@ const strange = once(async () => {
         target: `${receiver.url}/${encodeURIComponent(markup)}?${'q'.repeat(1500)}`,
         active: true,
         description: `${markup} ${rightToLeft} ${digits}`,
-        headers: { 'x-strange': markup },
+        // The node masks a header's value in answers, so it is not the one that the target repeats.
+        headers: { 'x-strange': '<b>bold</b>' },
         max_attempts: 1,
     })
     receiver.answers.set(`/${encodeURIComponent(markup)}`, () => ({
