@@ -108,11 +108,12 @@ def test_upgrade_and_way_back_under_load(old_cluster, receiver, leader_first, re
     """Members are exchanged one by one while clients publish through all of them;
     with the level held they can go back to the released program."""
     leader = old_cluster.wait_leader()
-    released, held = leader.binary, level(leader) or 1
+    released = leader.binary
     done = run_program("cluster", "hold-level", f"--url={leader.url}")
     assert done.returncode == 0, done
     leader.topic()
     leader.publisher(receiver.url)
+    held = level(leader) or 1  # A new cluster may have raised it until the hold.
     writers = ClusterWriters(old_cluster).start()
     order = sorted(old_cluster.nodes, key=lambda node: (node is leader) != leader_first)
     for binary in (BINARY, released, BINARY):
