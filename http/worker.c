@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 
@@ -208,6 +209,8 @@ void *worker_run(void *context)
     h2o_loop_t *loop = h2o_evloop_create();
     pthread_setname_np(pthread_self(), "http");
     thread_leave_signals();
+    /* Being woken, it does not displace the loop, which then hands over more at a time. */
+    (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
     self.worker = worker;
     configure(&self.config);
     h2o_context_init(&self.context, loop, &self.config);
