@@ -26,6 +26,11 @@ static void show_created(const struct invocation *invocation, const json_t *data
                   json_text_of(data, "target"));
     (void)output_flush();
     warn_of_older(data);
+    if (flag_given(invocation, "target-is-secret") &&
+        json_object_get(data, "target_is_secret") == NULL)
+        fputs("postoffice: warning: the node is older than 0.4.0, and shows the URL to all who may "
+              "read.\n",
+              stderr);
 }
 
 static void show_found(const struct invocation *invocation, const json_t *data)

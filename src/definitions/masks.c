@@ -83,11 +83,27 @@ static int resolve_publisher(struct definition *wanted, const json_t *index, str
                      reason_of(wanted));
 }
 
+/* Nodes up to 0.3.0 ignore an unknown option of a new publisher. Their topics lack when_full. */
+static int check_secret_targets(const struct definitions *wanted, const json_t *topics,
+                                struct error *error)
+{
+    const json_t *topic = json_array_get(topics, 0);
+    if (topic == NULL || json_object_get(topic, "when_full") != NULL)
+        return 0;
+    for (size_t i = 0; i < wanted->publisher_count; i++)
+        if (json_is_true(json_object_get(wanted->publishers[i].state, "target_is_secret")))
+            return error_set(error, ERR_VERSION,
+                             "publishers[%zu].target_is_secret: the node is older than 0.4.0, and "
+                             "would show the URL",
+                             i);
+    return 0;
+}
+
 int masks_resolve(struct definitions *wanted, const json_t *topics, const json_t *publishers,
                   struct error *error)
 {
     json_t *index = index_of(topics, definition_key_topic);
-    int rc = 0;
+    int rc = check_secret_targets(wanted, topics, error);
     for (size_t i = 0; i < wanted->topic_count && rc == 0; i++) {
         const struct definition *topic = &wanted->topics[i];
         if (lacks_url(topic, json_object_get(index, topic->key), "origin_host"))

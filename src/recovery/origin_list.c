@@ -128,6 +128,13 @@ static void read_bulk(const struct origin_list *list, const struct json_value *p
 
 /* ---- Entries ---- */
 
+/* SQLite, MySQL and PHP give a boolean as 1 or "1". */
+static bool is_true(const struct json_value *value)
+{
+    return value != NULL && (value->kind == KIND_TRUE || slice_is(value->span, "1") ||
+                             slice_is(value->span, "\"1\""));
+}
+
 static void read_entry(const struct origin_list *list, struct slice json, struct arena *arena,
                        struct origin_entry *entry)
 {
@@ -147,7 +154,7 @@ static void read_entry(const struct origin_list *list, struct slice json, struct
         entry->problem = "has no id by which it could be deleted";
         return;
     }
-    if (bulk != NULL && bulk->kind == KIND_TRUE && payload != NULL) {
+    if (is_true(bulk) && payload != NULL) {
         read_bulk(list, payload, arena, entry);
         return;
     }

@@ -130,6 +130,14 @@ def test_a_failed_delete_never_publishes_twice(node, app):
     assert payloads(node) == [1]
 
 
+@pytest.mark.parametrize("bulk", [1, "1"])
+def test_bulk_as_a_database_gives_it(node, app, bulk):
+    app.kept[app.keep_bulk("orders", [1, 2])]["bulk"] = bulk
+    node.topic("orders", origin_host=app.url, recovery_enabled=True)
+    wait_until(lambda: not app.kept, "the host is empty")
+    assert [node.message(each)["payload"] for each in (1, 2)] == [1, 2]
+
+
 def test_a_password_that_no_topic_names_is_not_sent(node, app):
     def sent():
         app.keep("orders", 1)

@@ -255,6 +255,20 @@ def test_apply_stores_no_mask_on_a_released_node(new_node, receiver, version):
 
 
 @needs_released
+@pytest.mark.parametrize("version", VERSIONS)
+def test_a_released_node_is_named_as_one_that_shows_secret_urls(new_node, version):
+    node = new_node(start=False)
+    node.binary = Path(f"{FOLDER}/{version}/postoffice")
+    node.start().topic()
+    url, target = f"--url={node.url}", "http://127.0.0.1:1/secret"
+    publisher = {"topic": "orders", "target": target, "target_is_secret": True}
+    refused = run_program("apply", "-", url, stdin=json.dumps({"publishers": [publisher]}))
+    assert refused.returncode == 1 and "older than 0.4.0" in refused.stderr, refused
+    flags = ["-t", "orders", "--target", target, "--target-is-secret=true"]
+    assert "older than 0.4.0" in run_program("publisher", "create", url, *flags).stderr
+
+
+@needs_released
 def test_replays_beside_the_released_program(old_cluster, receiver):
     """Whoever leads, a replay does what the released program can do, and is
     stored as that knows it."""
