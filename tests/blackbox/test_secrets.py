@@ -49,7 +49,10 @@ def test_no_answer_has_a_secret(node, new_receiver, token_server, authority):
     target = echo.url
     node.topic(origin_host="https://user:origin-password@shop.example/")
     node.publisher(
-        target + "/url-credential", target_is_secret=True, headers=HEADERS, secret=f"whsec_{SIGNING}"
+        target + "/url-credential",
+        target_is_secret=True,
+        headers=HEADERS,
+        secret=f"whsec_{SIGNING}",
     )
     node.publisher(target + "2", bearer_token="token-of-bearer")
     node.publisher(target + "3", basic_auth="user:basic-password")

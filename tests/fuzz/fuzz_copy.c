@@ -72,7 +72,7 @@ static void add(struct copy_writer *writer, enum database database, struct slice
     struct encoder value = {0};
     encoder_bytes(&value, content);
     encoder_u64(&value, state_hash_term((uint8_t)database, key, content).low);
-    FUZZ_CHECK(copy_writer_add(writer, database, key, encoder_slice(&value), NULL) == 0);
+    FUZZ_CHECK(copy_writer_add(writer, (uint8_t)database, key, encoder_slice(&value), NULL) == 0);
     encoder_close(&value);
 }
 

@@ -344,9 +344,9 @@ static void forge_record(struct forged *forged, enum database database, const ch
     encoder_u64(&value,
                 state_hash_term((uint8_t)database, slice_text(key), slice_text(content)).low ^
                     flip);
-    expect_ok(
-        copy_writer_add(&forged->writer, database, slice_text(key), encoder_slice(&value), &error),
-        &error);
+    expect_ok(copy_writer_add(&forged->writer, (uint8_t)database, slice_text(key),
+                              encoder_slice(&value), &error),
+              &error);
     encoder_close(&value);
 }
 
