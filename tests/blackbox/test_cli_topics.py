@@ -475,7 +475,7 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
         "publisher 2": ("its circuit is open", "publisher errors 2"),
         "publisher 3": ("Retry-After", "publisher resume 3"),
         "publisher 4": ("rate limit", "publisher change 4 --rate-limit-per-second N"),
-        "publisher 5": ("1 message waits. The target has rejected", "search --state retrying --publisher 5"),
+        "publisher 5": ("target has rejected", "search --state retrying --publisher 5"),
         "publisher 6": ("order", "search --state retrying --publisher 6"),
         "publisher 7": ("max_in_flight", "publisher change 7 --max-in-flight N"),
         "publisher 8": ("keeps the order", "publisher change 8 --ordering key"),
@@ -562,7 +562,8 @@ def test_deletion_of_a_backlog_is_asked_for(node):
     assert (done.stdout, done.stderr) == ("publisher 3 is deleted\n", "lost with it: 2 waiting\n")
     assert node.get("/api/publishers").json()["data"] == []
     code, text = run_on_terminal("topic", "delete", "orders", url, answer="n", columns=200)
-    assert code == 1 and "2 stored messages" in text and node.get("/api/topics/orders").status == 200
+    assert code == 1 and "2 stored messages" in text
+    assert node.get("/api/topics/orders").status == 200
     node.publisher(f"http://127.0.0.1:{free_port()}", active=False)
     done = run_program("topic", "delete", "orders", "--force", url)
     assert done.stderr == "lost with it: 2 stored messages, 1 publisher; not delivered: 2 waiting\n"

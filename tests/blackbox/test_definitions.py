@@ -183,7 +183,8 @@ def test_pruning_names_dead_and_scheduled_messages(node, tmp_path, receiver):
     node.publish_many(range(3))
     wait_until(lambda: node.publisher_state(1)["dead"] == 3, "they are dead")
     assert node.delete("/api/publishers/1?if_settled=true").status == 409
-    node.post("/api/messages", {"topic": "orders", "payload": 1, "schedule_at": "2100-01-01T00:00:00Z"})
+    later = {"topic": "orders", "payload": 1, "schedule_at": "2100-01-01T00:00:00Z"}
+    node.post("/api/messages", later)
     refused = apply(node, tmp_path, {"topics": [ORDERS]}, "--prune")
     assert refused.returncode == 1 and "(1 scheduled, 3 dead)" in refused.stderr
     forced = good(apply(node, tmp_path, {"topics": [ORDERS]}, "--prune", "--discard-backlog"))

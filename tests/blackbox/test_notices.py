@@ -73,7 +73,7 @@ def test_a_crash_that_makes_deliveries_ambiguous_is_told(node, receiver, new_rec
     assert node.publisher_state(careful)["diagnosis"]["cause"] == "ambiguous"
     labels = f'{{publisher="{careful}",topic="orders"'
     wanted = [f"_ambiguous_total{labels}}} 3\n", f'_diagnosis{labels},cause="ambiguous"}} 1\n']
-    wait_until(lambda: all(each in node.get("/metrics").body.decode() for each in wanted), "metrics")
+    wait_until(lambda: all(each in node.get("/metrics").body.decode() for each in wanted), "told")
 
 
 @pytest.mark.release_only("two libraries that want to be the first")
