@@ -346,7 +346,7 @@ def test_a_wrong_file_changes_nothing(shared, tmp_path, definitions, words):
 )
 def test_what_delivery_would_refuse_is_found_first(shared, tmp_path, options, field):
     wanted = {"publishers": [{"topic": "a", "target": "http://127.0.0.1:1/", **options}]}
-    done = apply(shared, tmp_path, wanted, "--dry-run", env={"SPACED": "whsec_hidden "})
+    done = apply(shared, tmp_path, wanted, "--dry-run", env={"SPACED": "whsec_hidden too"})
     assert done.returncode == 1 and f"publishers[0].{field}: " in done.stderr, done
     assert "hidden" not in done.stderr
 
