@@ -24,6 +24,9 @@ static int open_backup(void *context, struct backup_options options, void (*read
                        void *reader, struct backup **ret_backup)
 {
     struct service *service = context;
+    /* Its log is closed, and may hold messages that the store lacks. */
+    if (cluster_status(service->parts.cluster).state == MEMBER_GROWING)
+        return ERR_UNAVAILABLE;
     return backup_open(service->parts.backups, options, ready, reader, ret_backup);
 }
 

@@ -428,7 +428,12 @@ static void begin_call(struct host *host, bool fresh)
     struct http_call *call = &host->caller->call;
     call->exchange.fresh = fresh;
     call->exchange.started_us = clock_us();
-    http_call_begin(call, encoder_slice(&host->origin.url));
+    struct slice url = encoder_slice(&host->origin.url);
+    const char *own = address_policy_refuses_own_url(host->recovery->parts.policy, url);
+    if (own != NULL)
+        http_exchange_fail(&call->exchange, ATTEMPT_POLICY, own);
+    else
+        http_call_begin(call, url);
 }
 
 /* A host may close an idle connection just as a request is sent. GET and DELETE can both be

@@ -1,8 +1,9 @@
 #include "address_policy.h"
 
 #include "base/slice_parse.h"
-#include <arpa/inet.h>
+#include "storage/model/target_place.h"
 
+#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -276,6 +277,38 @@ void address_policy_own_none(struct address_policy *policy)
 
 /* ---- URLs ---- */
 
+/* Writes the path as a proxy routes it: decoded, without empty segments, "." and "..", and with a
+ * slash behind each segment. What does not fit is cut off. */
+static void write_route(struct slice path, char *ret, size_t size)
+{
+    size_t length = 1;
+    size_t segment = 1;
+    ret[0] = '/';
+    for (bool ended = false; !ended && length + 1 < size;) {
+        bool escaped;
+        ended = path.length == 0 || path.data[0] == '?' || path.data[0] == '#';
+        uint8_t byte = ended ? '/' : target_next_byte(&path, &escaped);
+        ret[length++] = (char)byte;
+        if (byte != '/')
+            continue;
+        struct slice name = slice_of(ret + segment, length - 1 - segment);
+        bool up = slice_is(name, "..");
+        if (up || name.length == 0 || slice_is(name, "."))
+            length = up && segment > 1 ? segment - 1 : segment;
+        while (ret[length - 1] != '/')
+            length--;
+        segment = length;
+    }
+    ret[length] = '\0';
+}
+
+static void drop_final_dot(struct endpoint *endpoint)
+{
+    size_t length = strlen(endpoint->host);
+    if (length > 1 && endpoint->host[length - 1] == '.')
+        endpoint->host[length - 1] = '\0';
+}
+
 void address_policy_own_url(struct address_policy *policy, const struct endpoint *endpoint,
                             struct slice path)
 {
@@ -283,21 +316,23 @@ void address_policy_own_url(struct address_policy *policy, const struct endpoint
         return;
     struct own_url *own = &policy->own_urls[policy->own_url_count++];
     own->endpoint = *endpoint;
-    snprintf(own->path, sizeof own->path, "%.*s", (int)path.length, (const char *)path.data);
+    drop_final_dot(&own->endpoint);
+    write_route(path, own->path, sizeof own->path);
 }
 
 const char *address_policy_refuses_own_url(const struct address_policy *policy, struct slice url)
 {
     struct endpoint endpoint;
+    char route[BOUND_TARGET + 3];
     if (policy->own_url_count == 0 || !endpoint_of_url(url, &endpoint))
         return NULL;
+    drop_final_dot(&endpoint);
     (void)endpoint_take_scheme(&url);
+    write_route(slice_after(url, endpoint_authority_length(url)), route, sizeof route);
     for (uint32_t i = 0; i < policy->own_url_count; i++) {
         const struct own_url *own = &policy->own_urls[i];
-        struct slice rest = slice_after(url, endpoint_authority_length(url));
         if (own->endpoint.port == endpoint.port && endpoint_same_host(&own->endpoint, &endpoint) &&
-            (own->path[0] == '\0' || slice_take_prefix(&rest, own->path)) &&
-            (rest.length == 0 || strchr("/?#", rest.data[0]) != NULL))
+            strncmp(route, own->path, strlen(own->path)) == 0)
             return "the URL of the cluster itself (--advertise-url)";
     }
     return NULL;

@@ -42,7 +42,7 @@ struct own_port {
 /* The URL under which a proxy serves a member. */
 struct own_url {
     struct endpoint endpoint;
-    char path[256]; /* Without a trailing slash. */
+    char path[256]; /* With a trailing slash. */
 };
 
 struct address_policy {

@@ -44,7 +44,7 @@ void echo_mask_add(struct echo_mask *mask, struct slice secret)
     size_t start = 0;
     hide(mask, secret);
     for (size_t at = 0; at <= secret.length; at++) {
-        if (at < secret.length && strchr(" ,;:=&?/+\"", secret.data[at]) == NULL)
+        if (at < secret.length && strchr(" ,;:=&?#/+\"", secret.data[at]) == NULL)
             continue;
         if (at - start >= LONG && at - start < secret.length)
             hide(mask, slice_of(secret.data + start, at - start));

@@ -69,6 +69,16 @@ def test_a_node_that_gets_the_new_list_first_keeps_its_messages(three, listed):
     assert [node.message(message)["payload"] for node in three.nodes] == [1, 1, 1]
 
 
+def test_a_node_that_waits_gives_no_backup(three):
+    """After a crash, its last messages may be only in the log, which it has not applied."""
+    first = three.nodes[0]
+    start_alone(three, first)
+    first.kill()
+    first.start(wait=False)
+    wait_until(lambda: WAITS in first.log(), "it says why it waits")
+    assert first.get("/api/backup").status == 503
+
+
 def test_two_that_were_alone_both_wait(three):
     for node in three.nodes[:2]:
         start_alone(three, node)

@@ -9,6 +9,7 @@ from name_server import NameServer, why_not
 from node import free_port, wait_until
 from receiver import hang, ok
 from test_https_targets import Secure
+from test_recovery import wait_told
 
 HANGING = 200
 
@@ -267,8 +268,13 @@ def test_a_proxy_before_the_node_serves_targets_too(server, receiver, request, p
         return node.post(f"/api/publishers/{publisher}/test").json()["data"]["test"]["class"]
 
     assert tried(earlier) == "policy"
-    refused = node.post("/api/publishers", {"topic": "orders", "target": own})
-    assert "the cluster itself" in refused.errors["target"][0]
+    site = f"http://admin.test:{receiver.port}"
+    paths = ["//postoffice/api", "/%70ostoffice", "/./a/../postoffice/", "/../postoffice?a=/.."]
+    for target in [own, own.replace(".test", ".TEST."), *(site + each for each in paths)]:
+        refused = node.post("/api/publishers", {"topic": "orders", "target": target})
+        assert "the cluster itself" in refused.errors["target"][0], target
+    node.topic("recovered", origin_host=own, recovery_enabled=True)
+    wait_told(node, "the cluster itself", "recovered")
     for target in [f"http://crm.test:{receiver.port}{path}/", *([f"{own}-hook"] if path else [])]:
         assert tried(node.publisher(target, active=False)["id"]) is None
 

@@ -247,6 +247,15 @@ def test_secrets_in_a_response_are_masked(shared, name, new_receiver, options, s
     assert b"first-word" not in tested.body
 
 
+def test_a_secret_url_with_a_fragment_is_masked_in_a_response(shared, name, new_receiver):
+    wait_level(shared)
+    shared.topic(name)
+    target = new_receiver(fail(404, body=b"no url-credential")).url + SLACK + "#shop"
+    identity = shared.publisher(target, name, target_is_secret=True)["id"]
+    tested = shared.post(f"/api/publishers/{identity}/test")
+    assert tested.json()["data"]["test"]["response"] == "no ***"
+
+
 # ---- export and apply ----
 
 
