@@ -359,13 +359,18 @@ unsigned plan_count_losses(const json_t *publisher, struct encoder *out)
 }
 
 /* A publisher that has nothing to lose is deleted only while that is so, also with
- * discard_backlog: the plan has not named what arrives later. */
+ * discard_backlog: the plan has not named what arrives later. After such a refusal it does, or a
+ * busy publisher could not be deleted. */
 static int prune_publisher(struct planner *planner, const json_t *shown)
 {
     long long id = number_of(shown, "id");
     struct encoder losses = {0};
     bool loses = plan_count_losses(shown, &losses) != 0;
     int rc = 0;
+    if (!loses && planner->options.discard_backlog && planner->options.keeps_arriving) {
+        encoder_print(&losses, "the messages that arrive until then");
+        loses = true;
+    }
     if (loses && !planner->options.discard_backlog) {
         rc =
             error_set(planner->error, ERR_CONFLICT,

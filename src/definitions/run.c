@@ -178,6 +178,7 @@ bool definitions_run_refused(struct definitions_run *run, const struct change *c
         run->options.no_conditions = true;
         run->plans = 0;
     }
+    run->options.keeps_arriving |= status == 409 && change->kind == CHANGE_DELETE;
     if (json_array_size(run->refusals) == 0)
         run->refused_step = change->step;
     json_array_append_new(run->refusals, json_pack("{s:s, s:i, s:O?}", "subject", change->subject,

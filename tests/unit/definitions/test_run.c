@@ -160,6 +160,31 @@ static void test_what_is_lacking_goes_last(void **state)
     definitions_run_free(run);
 }
 
+/* A busy publisher has no backlog whenever it is listed, and one whenever it is deleted. */
+static void test_discard_backlog_prunes_a_publisher_whose_messages_keep_arriving(void **state)
+{
+    static const char shown[] = "[{\"id\": 7, \"topic\": \"old\", \"type\": \"http\", "
+                                "\"target\": \"http://h/\", \"backlog\": 0}]";
+    struct definitions_request next;
+    (void)state;
+    for (int discards = 0; discards < 2; discards++) {
+        open_run((struct definitions){0},
+                 (struct plan_options){.prune = true, .discard_backlog = discards}, "[]", shown);
+        assert_true(definitions_run_next(run, &next));
+        assert_string_equal(next.path, "/api/publishers/7?if_settled=true");
+        assert_true(definitions_run_refused(run, next.change, 409, NULL));
+        assert_true(definitions_run_replan(run));
+        read_list("/api/topics?limit=1000", "[]", NULL);
+        read_list("/api/publishers?limit=1000", shown, NULL);
+        const struct change *again = &definitions_run_plan(run)->changes[0];
+        assert_string_equal(again->path,
+                            discards ? "/api/publishers/7" : "/api/publishers/7?if_settled=true");
+        assert_int_equal(again->loses != NULL, discards);
+        assert_int_equal(definitions_run_has_new_changes(run), discards);
+        definitions_run_free(run);
+    }
+}
+
 /* The node adds the project: what is named without it is there already, once. */
 static void test_short_names_of_pubsub(void **state)
 {
@@ -196,6 +221,7 @@ int main(void)
         cmocka_unit_test(test_more_and_more_at_once),
         cmocka_unit_test(test_topics_before_publishers),
         cmocka_unit_test(test_what_is_lacking_goes_last),
+        cmocka_unit_test(test_discard_backlog_prunes_a_publisher_whose_messages_keep_arriving),
         cmocka_unit_test(test_short_names_of_pubsub),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
