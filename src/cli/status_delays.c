@@ -128,6 +128,13 @@ static bool check_publisher(void *groups, const json_t *publisher)
     return true;
 }
 
+/* Without a leader, messages that have no other cause wait for one, and status has said so. */
+static bool check_leaderless(void *groups, const json_t *publisher)
+{
+    const char *cause = json_text_of(json_object_get(publisher, "diagnosis"), "cause");
+    return strcmp(cause, "queued") == 0 || check_publisher(groups, publisher);
+}
+
 /* The command is "postoffice BEFORE TOPIC AFTER". */
 static void add_topic(json_t *groups, const json_t *topic, struct delay delay, const char *before,
                       const char *after)
@@ -182,7 +189,7 @@ void status_print_delays(struct client *client, bool local)
     if (client_each_row(client, NULL,
                         local ? "/api/publishers?sort=oldest_undelivered_at&consistency=local"
                               : "/api/publishers?sort=oldest_undelivered_at",
-                        check_publisher, groups))
+                        local ? check_leaderless : check_publisher, groups))
         client_each_row(client, NULL, local ? "/api/topics?consistency=local" : "/api/topics",
                         check_topic, groups);
     if (json_object_size(groups) > 0)

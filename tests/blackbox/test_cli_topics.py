@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from node import free_port, run_program, wait_until
-from receiver import Reply
+from receiver import Reply, hang
 from test_feature_level import wait_level
 from terminal import (
     COLOUR,
@@ -502,22 +502,26 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     assert "  and 4 more like this  (`postoffice publisher list --state paused')" in shown
 
 
-def test_status_without_a_leader_tells_what_the_node_knows(cluster):
+def test_status_without_a_leader_tells_what_the_node_knows(cluster, receiver):
     last = cluster.followers()[0]
     last.topic()
     last.publisher("http://127.0.0.1:1/", active=False)
+    receiver.behaviour = hang
+    last.publisher(receiver.url, seconds_timeout=3600)
     last.publish(1)
 
     def known():
-        return last.get("/api/publishers?consistency=local").json()["totals"]["backlog"]
+        rows = last.get("/api/publishers?consistency=local").json()["data"]
+        return [(row["diagnosis"] or {}).get("cause") for row in rows] == ["paused", "queued"]
 
-    wait_until(known, "it has the message")
+    wait_until(known, "it has the message, and that is late")
     for node in cluster.nodes:
         if node is not last:
             node.kill()
     wait_until(lambda: last.get("/api/cluster").json()["data"]["leader"] is None, "nobody leads")
     shown = good(run_program("status", f"--url={last.url}"))
     assert "no node leads" in shown and "1 message waits. The publisher is paused" in shown
+    assert "look at the leader" not in shown
 
 
 def test_status_tells_why_no_messages_are_taken(new_node):

@@ -252,6 +252,7 @@ const publisher = {
     paused_by: null,
     next_attempt_at: null,
     backlog: 0,
+    scheduled: 0,
     retrying: 0,
     parked: 0,
     dead: 0,
@@ -294,6 +295,10 @@ test('a publisher is said to deliver only if it does', async () => {
     assert.equal(title({ diagnosis: diagnosis('ambiguous') }), 'So it is')
     assert.match(title({ last_error: failed }), /last attempt has failed/)
     assert.match(title({}, true), /no node leads/)
+    for (const delivered of [null, old]) {
+        const scheduled = { ...publisher, last_delivered_at: delivered, backlog: 0, scheduled: 2 }
+        assert.equal(verdict(scheduled, now, local, false).text, 'Nothing is due. 2 messages are scheduled for later.')
+    }
 })
 
 test('each kind of undelivered message is named before a deletion', async () => {

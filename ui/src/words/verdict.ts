@@ -33,13 +33,18 @@ const concerns: Partial<Record<Cause, Verdict['concerns']>> = {
 }
 const plain = { advice: '', remedy: undefined, concerns: undefined, quotes: false }
 
+function idle({ scheduled }: Publisher): string {
+    if (scheduled === 0) return 'Nothing waits.'
+    return `Nothing is due. ${counted(scheduled, 'message')} ${scheduled === 1 ? 'is' : 'are'} scheduled for later.`
+}
+
 function well(publisher: Publisher): Verdict {
-    const { backlog, last_delivered_at: delivered, last_error: error } = publisher
-    const text = backlog === 0 ? 'Nothing waits.' : `${counted(backlog, 'message')} on the way.`
+    const { backlog, scheduled, last_delivered_at: delivered, last_error: error } = publisher
+    const text = backlog === 0 ? idle(publisher) : `${counted(backlog, 'message')} on the way.`
     if (delivered !== null && delivered >= (error?.at ?? '')) {
         return { ...plain, mark: 'disc', tone: 'good', title: 'It delivers normally', text }
     }
-    const unused = backlog === 0 && error === null
+    const unused = backlog === 0 && scheduled === 0 && error === null
     return {
         ...plain,
         mark: 'ring',
@@ -52,7 +57,7 @@ function well(publisher: Publisher): Verdict {
 
 function waiting(publisher: Publisher, end: string): string {
     const { backlog } = publisher
-    if (backlog === 0) return 'Nothing waits.'
+    if (backlog === 0) return idle(publisher)
     return `${counted(backlog, 'message')} ${backlog === 1 ? 'waits' : 'wait'}${end}.`
 }
 
