@@ -153,9 +153,10 @@ void replica_allow_changes(struct replica *replica, bool allowed);
 int replica_admit(struct replica *replica, uint64_t now_ms, const struct replica_newcomer *newcomer,
                   struct error *error);
 
-/* Removes a node, as asked for at asked_ms. Returns 0 once that is committed. Errors: ERR_NOT_LEADER; ERR_BUSY (ask again);
- * ERR_NOT_FOUND (no such member; after ERR_BUSY it means success); ERR_CONFLICT (it leads, is the
- * last voter, or too few voters would be up without it); ERR_VERSION. */
+/* Removes a node, as asked for at asked_ms. Returns 0 once that is committed. Errors:
+ * ERR_NOT_LEADER; ERR_BUSY (ask again); ERR_NOT_FOUND (no such member; after ERR_BUSY it means
+ * success); ERR_CONFLICT (it leads, is the last voter, or too few voters would be up without it);
+ * ERR_VERSION. */
 int replica_remove(struct replica *replica, uint64_t now_ms, uint64_t asked_ms, uint32_t node_id,
                    struct error *error);
 

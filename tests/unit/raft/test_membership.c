@@ -180,8 +180,6 @@ static int release(uint64_t raft_id)
     return membership_admit(&known, &damaged, &change, &error);
 }
 
-/* Damaged members leave one at a time: the next one is needed until the first is a voter again,
- * whenever they ask. */
 /* Node 3 may have died since it was last heard. */
 static void test_a_removal_waits_until_the_others_are_heard_again(void **state)
 {
@@ -196,6 +194,8 @@ static void test_a_removal_waits_until_the_others_are_heard_again(void **state)
     assert_int_equal(membership_remove(&known, 2, &change, &error), 0);
 }
 
+/* Damaged members leave one at a time: the next one is needed until the first is a voter again,
+ * whenever they ask. */
 static void test_damaged_members_leave_one_at_a_time(void **state)
 {
     (void)state;
