@@ -68,6 +68,7 @@ struct transfer {
     bool is_head;
     void *texts;       /* The copy of a large request. That of a small one follows the transfer. */
     size_t bytes;      /* The size of `texts`. */
+    size_t h2o_bytes;  /* A stream takes so much until its answer is read. */
     size_t sent;       /* So many bytes of the content were sent. */
     uint64_t since_ms; /* A sweep first saw the content waiting then; 0: none did. */
     struct exchange exchange;
@@ -93,6 +94,8 @@ struct protocol {
     void (*leave)(struct connection *connection, uint64_t now_ms);
     /* Returns whether h2o waits for its last write. May be NULL. */
     int (*is_closing)(h2o_conn_t *conn);
+    /* Returns the memory that belongs to no request. May be NULL. */
+    size_t (*frame_memory)(h2o_conn_t *conn);
 };
 
 extern const struct protocol protocol_http1, protocol_http2;
@@ -126,6 +129,7 @@ struct connection {
     uint64_t steps_seen;
     size_t progress_bytes; /* These two say how much of a request had arrived, and when. */
     uint64_t progress_ms;
+    uint64_t grown_ms; /* An unfinished body last grew then, whatever other requests did. */
 };
 
 /* Returns h2o's side of a connection that has a protocol, or NULL if h2o is closing it. */

@@ -35,6 +35,7 @@ static void each_arrival(struct connection *connection, arrival_cb cb, void *con
 static void answer(struct transfer *transfer, bool persists)
 {
     struct connection *connection = transfer->connection;
+    transfer->h2o_bytes = h2o_http2_get_stream_memory(transfer->request);
     /* A refusal spoils only its own stream. */
     bool closes = transfer->exchange.closes && transfer->exchange.refusal == 0;
     if ((persists && !closes) || connection->leaving != STAYING)
@@ -91,4 +92,5 @@ const struct protocol protocol_http2 = {.accept = accept_client,
                                         .each_arrival = each_arrival,
                                         .refuse = h2o_http2_refuse,
                                         .leave = leave,
-                                        .is_closing = h2o_http2_is_closing};
+                                        .is_closing = h2o_http2_is_closing,
+                                        .frame_memory = h2o_http2_get_frame_memory};

@@ -83,7 +83,7 @@ static size_t measure_answers(struct connection *connection, const struct sweep 
             continue;
         if (transfer->since_ms == 0)
             transfer->since_ms = sweep->now_ms;
-        bytes += transfer->exchange.content.length;
+        bytes += transfer->exchange.content.length + transfer->h2o_bytes;
     }
     return bytes;
 }
@@ -122,20 +122,33 @@ struct input {
     struct sweep *sweep;
     bool waits;     /* A request is not complete. */
     bool receiving; /* It is the client's turn to send. */
+    bool blocked;   /* A request waits for the turn of its body. */
     size_t bytes;
     size_t memory;
     bool untold; /* A request was to be refused, but its client cannot be told. */
 };
 
-/* Until the handler gets a request, its `data` says when a sweep first saw it. */
+/* Until the handler gets a request, its `data` is this. */
+struct sighting {
+    uint64_t since_ms; /* It has been the client's turn since then. */
+    size_t bytes;
+};
+
 static void measure_arrival(const h2o_arrival_t *arrival, void *context)
 {
     struct input *input = context;
-    h2o_req_t *request = arrival->req;
-    if (request->data == NULL) {
-        request->data = h2o_mem_alloc_pool(&request->pool, sizeof(uint64_t));
-        *(uint64_t *)request->data = input->sweep->now_ms;
+    uint64_t now_ms = input->sweep->now_ms;
+    struct sighting *seen = arrival->req->data;
+    if (seen == NULL) {
+        seen = arrival->req->data = h2o_mem_alloc_pool(&arrival->req->pool, sizeof *seen);
+        *seen = (struct sighting){.since_ms = now_ms, .bytes = arrival->bytes};
     }
+    if (arrival->is_blocked)
+        seen->since_ms = now_ms;
+    if (arrival->bytes != seen->bytes)
+        input->connection->grown_ms = now_ms;
+    seen->bytes = arrival->bytes;
+    input->blocked |= arrival->is_blocked;
     input->waits = true;
     input->receiving |= !arrival->is_blocked;
     input->bytes += arrival->bytes;
@@ -152,9 +165,16 @@ static void refuse_if_slow(const h2o_arrival_t *arrival, void *context)
 {
     struct input *input = context;
     const struct sweep *sweep = input->sweep;
-    uint64_t since_ms = *(const uint64_t *)arrival->req->data;
-    if (!arrival->is_blocked && sweep->now_ms - since_ms >= sweep->timeouts.grace_ms)
+    const struct sighting *seen = arrival->req->data;
+    if (sweep->now_ms - seen->since_ms >= sweep->timeouts.grace_ms)
         refuse(input, arrival, 408, "The request did not arrive fast enough.");
+}
+
+/* A body that has begun may have the turn that others wait for. */
+static void refuse_if_in_the_way(const h2o_arrival_t *arrival, void *context)
+{
+    if (arrival->bytes > 0)
+        refuse_if_slow(arrival, context);
 }
 
 static void refuse_if_in_excess(const h2o_arrival_t *arrival, void *context)
@@ -209,7 +229,10 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
     const h2o_buffer_t *unread = connection->socket->input;
     /* HTTP/1.1 has its request there. */
     size_t memory = input.waits || unread->size == 0 ? input.memory : unread->capacity;
-    sweep->input_bytes += memory + connection->held_bytes;
+    size_t frames = protocol->frame_memory != NULL ? protocol->frame_memory(conn) : 0;
+    if (frames >= sweep->input_share)
+        return true;
+    sweep->input_bytes += memory + frames + connection->held_bytes;
     observe(connection, activity, sweep->now_ms);
     bool late = timeouts_expired(&sweep->timeouts, activity, connection->since_ms, sweep->now_ms,
                                  input.bytes);
@@ -217,6 +240,8 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
         protocol->each_arrival(connection, refuse_if_slow, &input);
     else if (input.memory >= sweep->input_share)
         protocol->each_arrival(connection, refuse_if_in_excess, &input);
+    else if (input.blocked && sweep->now_ms - connection->grown_ms >= sweep->timeouts.grace_ms)
+        protocol->each_arrival(connection, refuse_if_in_the_way, &input);
     if ((activity == IDLE && (late || sweep->closes)) || connection->leaving != STAYING)
         protocol->leave(connection, sweep->now_ms);
     return input.untold;

@@ -4,8 +4,10 @@ of h2o add."""
 import base64
 import contextlib
 import json
+import os
 import random
 import re
+import resource
 import signal
 import socket
 import ssl
@@ -23,7 +25,7 @@ import hpack
 import pytest
 
 from certificates import Authority, client_context
-from marks import release_only
+from marks import release_only, slow
 from node import wait_until
 
 BODY_MAX = 300_000
@@ -31,7 +33,7 @@ UNANSWERED_MAX = 2048
 MIB = 2**20
 PAGES = 'postoffice_http_requests_total{method="GET",route="/app.css",'
 JSON = [("content-type", "application/json")]
-DATA, HEADERS, PRIORITY, RST_STREAM, WINDOW_UPDATE = 0, 1, 2, 3, 8
+DATA, HEADERS, PRIORITY, RST_STREAM, WINDOW_UPDATE, CONTINUATION = 0, 1, 2, 3, 8, 9
 END_STREAM, END_HEADERS = 1, 4
 CALM = h2.errors.ErrorCodes.ENHANCE_YOUR_CALM
 
@@ -222,7 +224,7 @@ def test_answers_are_those_of_http_1(start, authority):
     client.upload(waiting, message(1))
     assert client.answer(waiting).status == 201
     large = client.ask("POST", "/api/messages", JSON, message("x" * 290_000)).json()
-    for path in (f"/api/messages/{large['id']}", "/app.js", "/api/topics?limit=1"):
+    for path in (f"/api/messages/{large['id']}", "/app.js", "/api/publishers?limit=1"):
         assert client.ask("GET", path).body == node.get(path).body
     head = client.ask("HEAD", "/app.js")
     assert (head.body, int(head.headers["content-length"])) == (b"", len(node.get("/app.js").body))
@@ -326,7 +328,7 @@ def test_a_small_header_table_is_obeyed(start, authority, size):
 
 
 def test_a_window_may_grow_after_the_end_of_its_answer(start, authority):
-    """The socket is full, so some answers have ended but are not written when their updates come."""
+    """The socket is full, so some answers have ended but are unwritten when their updates come."""
     node = start()
     size = len(node.get("/app.css").body)
     client = Client(node, authority, initial_window_size=size)
@@ -363,9 +365,13 @@ def test_a_thousand_streams_at_once(start, authority):
     assert len({client.answer(stream).json()["id"] for stream in streams}) == 1000
 
 
-def test_large_headers_of_many_streams_are_refused(start, authority):
+@pytest.mark.parametrize(
+    "fields", [[("x", "y" * 3000)] * 90, [("host", "y" * 270_000)]], ids=["repeated", "dropped"]
+)
+def test_large_headers_of_many_streams_are_refused(start, authority, fields):
     client = Client(start(), authority)
-    fields = [("x", "y" * 3000)] * 90
+    encode = client.h2.encoder.encode
+    client.h2.encoder.encode = lambda fields: encode(fields, huffman=False)
     streams = [client.begin("POST", "/api/messages", fields, ends=False) for _ in range(40)]
     assert client.answer(streams[-1]).reset == h2.errors.ErrorCodes.REFUSED_STREAM
     client.h2.reset_stream(streams[0])
@@ -378,7 +384,8 @@ def send_in_turns(client, streams, size, ends=True):
     left, most = dict.fromkeys(streams, size), 0
 
     def room(stream):
-        return left[stream] and min(left[stream], client.h2.local_flow_control_window(stream), 16384)
+        window = left[stream] and client.h2.local_flow_control_window(stream)
+        return min(left[stream], window, 16384)
 
     while any(left.values()):
         if not any(map(room, streams)):
@@ -386,7 +393,8 @@ def send_in_turns(client, streams, size, ends=True):
             if not ends and not any(map(room, streams)):
                 break
         for stream in streams:
-            while part := room(stream):
+            enough = left[stream] - MIB
+            while left[stream] > enough and (part := room(stream)):
                 left[stream] -= part
                 client.h2.send_data(stream, b" " * part, end_stream=ends and not left[stream])
                 client.flush()
@@ -413,6 +421,72 @@ def test_a_window_is_binding(start, authority):
     client.sync()
     client.socket.sendall(frame(DATA, 0, streams[-1], b" "))
     assert client.answer(streams[-1]).reset == h2.errors.ErrorCodes.FLOW_CONTROL_ERROR
+
+
+@slow
+def test_stalled_uploads_are_refused_and_hold_up_no_other(start, authority):
+    node = start("--max-body-bytes=16MiB")
+    quiet, busy = Client(node, authority), Client(node, authority)
+
+    def begin(client, length, sent):
+        headers = [*JSON, ("content-length", str(length))]
+        stream = client.begin("POST", "/api/messages", headers, ends=False)
+        client.upload(stream, sent, ends=False)
+        return stream
+
+    # It has used up its window, but needs none to end.
+    unended = begin(quiet, 65535, b" " * 65535)
+    stalled = [begin(busy, 16 * MIB, b" ") for _ in range(2)]
+    body = message("x" * 200_000)
+    waiting = begin(busy, len(body), body[:65535])
+
+    def has_window():
+        busy.sync()
+        return busy.h2.local_flow_control_window(waiting)
+
+    wait_until(has_window, "the stalled ones are given up, though other requests go on")
+    busy.upload(waiting, body[65535:])
+    assert busy.answer(waiting).status == 201
+    assert [busy.answer(stream).status for stream in stalled] == [408, 408]
+    assert quiet.answer(unended).status == 408
+
+
+@release_only
+def test_the_requests_of_unread_answers_count_as_their_memory(start, authority):
+    node = start()
+    clients = [Client(node, authority, initial_window_size=1) for _ in range(80)]
+    encoder = hpack.Encoder()
+    fields = [*clients[0].head("GET", "/livez"), *[("x", "y" * 3300)] * 90]
+    frames = b"".join(
+        frame(HEADERS, END_STREAM | END_HEADERS, stream, encoder.encode(fields))
+        for stream in range(1, 51, 2)
+    )
+    for client in clients:
+        client.socket.sendall(frames)
+    wait_until(lambda: "Too many large answers are unread" in node.log(), "they are broken off")
+
+
+@slow
+@release_only
+def test_unfinished_header_blocks_of_no_request_count_as_memory(start, authority):
+    """Together they are more than 512 MiB."""
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    node = start("--idle-timeout-seconds=600")
+    context = client_context(authority)
+    context.set_alpn_protocols(["h2"])
+    block = hpack.Encoder().encode([(":method", "GET"), (":scheme", "https"), (":path", "/livez")])
+    # Stream 1 is closed by the use of stream 3.
+    frames = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0)
+    frames += frame(HEADERS, END_STREAM | END_HEADERS, 3, block) + frame(HEADERS, END_STREAM, 1)
+    frames += frame(CONTINUATION, 0, 1, bytes(16384)) * 17
+    with contextlib.ExitStack() as stack:
+        for _ in range(1100):
+            plain = socket.create_connection(("127.0.0.1", node.port), timeout=60)
+            sealed = stack.enter_context(context.wrap_socket(plain, server_hostname="127.0.0.1"))
+            with contextlib.suppress(OSError):
+                sealed.sendall(frames)
+        wait_until(lambda: metric(node, "postoffice_http_connections ") < 1100, "some are closed")
 
 
 @release_only
@@ -470,6 +544,7 @@ def test_requests_that_are_reset_count(start, authority, reset):
         client.flush()
         node.process.send_signal(signal.SIGSTOP)
         try:
+            os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
             client.socket.sendall(frames)
         finally:
             node.process.send_signal(signal.SIGCONT)
@@ -548,19 +623,21 @@ def test_a_stop_passes_on_no_request_before_goaway_is_seen(start, authority):
     """Java 17 fails all that it has open at GOAWAY. Other clients go on."""
     node = start("--shutdown-delay-seconds=60")
     java, other = Client(node, authority), Client(node, authority)
+    # A connection without an open stream would soon be closed.
+    late, last = (one.begin("POST", "/api/messages", JSON, ends=False) for one in (java, other))
     java.sync()
     other.sync()
     node.process.send_signal(signal.SIGTERM)
     wait_until(lambda: node.get("/readyz").status == 503, "it is stopping")
     assert java.ask("POST", "/api/messages", JSON, message(1)).status == 201
-    late = java.begin("POST", "/api/messages", JSON, ends=False)
     java.upload(late, message(2))
     while not java.goaways:
         java.read()
     java.socket.close()
     assert java.goaways == [(2**31 - 1, 0)] and not java.answers[late].headers
-    for number in range(2):
-        assert other.ask("POST", "/api/messages", JSON, message(number)).status == 201
+    assert other.ask("POST", "/api/messages", JSON, message(3)).status == 201
+    other.upload(last, message(4))
+    assert other.answer(last).status == 201
     assert other.last_error() == 0
     assert node.get("/api/topics/t").json()["data"]["messages"] == 3
     assert negotiate(node, authority, ["h2", "http/1.1"]) == "http/1.1"
