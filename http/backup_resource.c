@@ -128,7 +128,7 @@ static void begin(struct request *request, bool incomplete)
     if (rc != 0) {
         problem_from_code(&problem, rc, NULL,
                           rc == ERR_UNAVAILABLE
-                              ? "This node is still applying its log: try again in a moment."
+                              ? "This node has not applied its log yet: /readyz?verbose says why."
                               : "This node is sending too many backups: wait for one to end, or "
                                 "ask another node.");
         request_fail(request, &problem);
