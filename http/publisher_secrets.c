@@ -2,7 +2,7 @@
 
 #include "base/endpoint.h"
 #include "http/publisher_options.h"
-#include "storage/model/target_place.h"
+#include "storage/model/target_mask.h"
 
 #include <strings.h>
 

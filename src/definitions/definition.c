@@ -11,6 +11,7 @@
 #include "http/target.h"
 #include "src/targets/publisher_rule.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/target_mask.h"
 #include "storage/model/target_place.h"
 #include "storage/restore.h"
 

@@ -4,7 +4,7 @@
 #include "base/memory.h"
 #include "base/slice_parse.h"
 #include "feature_level.h"
-#include "storage/model/target_place.h"
+#include "storage/model/target_mask.h"
 
 #include <assert.h>
 

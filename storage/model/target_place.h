@@ -15,11 +15,6 @@
  * target_read() (http/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);
 
-/* Returns the URL with a mask in place of its path and query: "***-" and the beginning of the
- * SHA-256 of its place, which tells the targets of one host apart. A masked URL stays as it is. */
-struct slice target_mask_path(struct slice url, struct arena *arena);
-bool target_path_is_masked(struct slice url);
-
 /* Removes one byte from the text, which must not be empty. *ret_escaped says that it was written as
  * %XX. */
 uint8_t target_next_byte(struct slice *text, bool *ret_escaped);

@@ -207,7 +207,9 @@ export function SearchBox(props: { small?: boolean }) {
     const small = props.small === true
     const [text, setText] = useState(small ? '' : fromAddress())
     const [shown, setShown] = useState<Proposal[]>([])
-    const [chosen, setChosen] = useState(-1)
+    // By its text, so that it stays chosen when newer proposals come late.
+    const [picked, setPicked] = useState<string | undefined>(undefined)
+    const chosen = shown.findIndex((proposal) => proposal.text === picked)
     const [faults, setFaults] = useState<Fault[]>([])
     const [trouble, setTrouble] = useState('')
     const [scrolled, setScrolled] = useState(0)
@@ -230,16 +232,16 @@ export function SearchBox(props: { small?: boolean }) {
     const close = (): void => {
         asked.current++
         setShown([])
-        setChosen(-1)
+        setPicked(undefined)
     }
     const propose = (value: string): void => {
         const mine = ++asked.current
+        setPicked(undefined)
         const caret = field.current?.selectionStart ?? value.length
         proposals(value, caret).then(
             (found) => {
                 if (mine !== asked.current) return
                 setShown(found.slice(0, shownLimit))
-                setChosen(-1)
             },
             close,
         )
@@ -282,7 +284,7 @@ export function SearchBox(props: { small?: boolean }) {
             }
             const step = event.key === 'ArrowDown' ? 1 : -1
             const count = shown.length + 1
-            setChosen(((chosen + 1 + step + count) % count) - 1)
+            setPicked(shown[((chosen + 1 + step + count) % count) - 1]?.text)
         } else if (event.key === 'Escape') {
             if (shown.length > 0) event.preventDefault()
             close()

@@ -103,8 +103,10 @@ test('a search is typed with proposals, and is a link', async (t) => {
     await page.locator('h1').waitFor()
     await page.keyboard.press('/')
     await page.keyboard.type('topic:pay')
-    await page.getByRole('option', { name: 'topic:payments' }).waitFor()
+    // Those of fewer letters may be shown at first.
+    await page.getByRole('option').first().filter({ hasText: 'topic:payments' }).waitFor()
     await page.keyboard.press('ArrowDown')
+    await page.getByRole('option', { name: 'topic:payments', selected: true }).waitFor()
     await page.keyboard.press('Enter')
     await page.keyboard.type('attr.kind:refunded')
     await page.keyboard.press('Escape')
