@@ -4,7 +4,6 @@
 #include "base/memory.h"
 #include "base/slice_parse.h"
 #include "feature_level.h"
-#include "storage/model/target_mask.h"
 
 #include <assert.h>
 
@@ -211,37 +210,6 @@ void publisher_options_copy(struct publisher_options *options, struct arena *are
         struct slice *text = option_member(option, options);
         if (is_slice(option))
             *text = arena_copy(arena, *text);
-    }
-}
-
-static struct slice masked_headers(struct slice headers, struct arena *arena)
-{
-    struct encoder list = {0};
-    struct slice name, value;
-    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0) {
-        text_list_add(&list, name);
-        text_list_add(&list, slice_text(SECRET_MASK));
-    }
-    struct slice masked = arena_copy(arena, encoder_slice(&list));
-    encoder_close(&list);
-    return masked;
-}
-
-struct slice publisher_target_shown(const struct publisher_options *options, struct arena *arena)
-{
-    return options->target_is_secret ? target_mask_path(options->target, arena) : options->target;
-}
-
-void publisher_options_mask(struct publisher_options *options, struct slice mask,
-                            struct arena *arena)
-{
-    options->target = publisher_target_shown(options, arena);
-    OPTIONS_FOREACH (option, publisher_option_table) {
-        struct slice *text = option_member(option, options);
-        if (option->type == OPTION_HEADERS)
-            *text = masked_headers(*text, arena);
-        else if ((option->traits & OPTION_SECRET) != 0 && text->length > 0)
-            *text = mask;
     }
 }
 
