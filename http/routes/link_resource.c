@@ -11,6 +11,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* A body of up to this size, also once inflated, is read in less time than it takes to hand it to a
+ * thread. */
+enum { SMALL_BODY_BYTES = 2048 };
+
 /* ---- Requests of sites ---- */
 
 /* What the answer needs of the body. */
@@ -68,9 +72,15 @@ struct reading {
     uint8_t packed[];
 };
 
-static void store(struct request *request, struct link_body *body)
+static void store(struct request *request, struct link_body *body, const char *fault)
 {
     const struct backend *backend = request_backend(request);
+    if (fault != NULL) {
+        struct problem problem = {0};
+        problem_set(&problem, 400, "invalid", fault);
+        request_fail(request, &problem);
+        return;
+    }
     size_t size = body->refusal_count * sizeof *body->refusals;
     struct receipt *receipt = arena_take(&request->arena, sizeof *receipt + size);
     *receipt = (struct receipt){body->arrival.head, body->arrival.count, body->refusal_count};
@@ -94,14 +104,11 @@ static void on_read(uv_work_t *work, int status)
     struct reading *reading = container_of(work, struct reading, work);
     struct http_server *server = reading->server;
     struct request *request = ticket_holder(&server->tickets, reading->ticket);
-    struct problem problem = {0};
     (void)status; /* It is never cancelled. */
-    if (reading->fault != NULL)
-        problem_set(&problem, 400, "invalid", reading->fault);
-    if (request != NULL)
+    if (request != NULL) {
         request_end_wait(request);
-    if (request != NULL && !request_failed(request, &problem))
-        store(request, &reading->body);
+        store(request, &reading->body, reading->fault);
+    }
     server->inflating_bytes -= reading->bytes;
     server->jobs--;
     link_body_close(&reading->body);
@@ -124,6 +131,12 @@ void link_take(struct request *request)
         problem_from_code(&problem, ERR_BUSY, NULL, "Too much is waiting to be inflated.");
     if (request_failed(request, &problem))
         return;
+    if (size <= SMALL_BODY_BYTES && request->body.length <= SMALL_BODY_BYTES) {
+        struct link_body body = {0};
+        store(request, &body, link_body_read(&body, request->body, request_limits(request)));
+        link_body_close(&body);
+        return;
+    }
     struct reading *reading = memory_new(sizeof *reading + request->body.length);
     request->finish = NULL; /* Nothing is carried out yet. */
     request->ticket = ticket_issue(&server->tickets, request);

@@ -4,6 +4,9 @@
 #include "base/clock.h"
 #include "storage/model/feature_level.h"
 
+/* With fewer links, a sync for each request costs little. */
+enum { MANY_LINKS = 32 };
+
 /* ---- Requests of sites ---- */
 
 static void propose_forget(struct service *service, const struct link_mark *mark)
@@ -38,8 +41,8 @@ static void propose(struct service *service, uint64_t ticket, uint32_t topic_id,
                     const struct link_arrival *arrival, struct slice command)
 {
     const struct link_key key = {topic_id, arrival->head.id_space, arrival->head.publisher_id};
-    const struct link_mark *victim =
-        link_book_victim(catalog_links(service->parts.catalog), &key, arrival->site);
+    const struct link_book *book = catalog_links(service->parts.catalog);
+    const struct link_mark *victim = link_book_victim(book, &key, arrival->site);
     struct proposer *proposer = service->parts.proposer;
     struct command proposed;
     if (victim != NULL) {
@@ -50,7 +53,9 @@ static void propose(struct service *service, uint64_t ticket, uint32_t topic_id,
         service->published_bytes += arrival->lines[i].message.payload.length;
     leadership_release_due(service->parts.leadership, topic_id, clock_wall_ms());
     proposer_add(proposer, command, on_taken, service, ticket);
-    if (proposer_can_grant_early(proposer, &proposed))
+    if (book->count >= MANY_LINKS)
+        proposer_let_wait(proposer);
+    else if (proposer_can_grant_early(proposer, &proposed))
         leadership_grant_early(service->parts.leadership, &proposed);
 }
 

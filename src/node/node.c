@@ -17,13 +17,22 @@
  * this means to stop at once. */
 enum { SECOND_SIGNAL_MS = 1000 };
 
+/* Ends the loop's sleep; the turn does the work. */
+static void on_gathered(uv_timer_t *timer)
+{
+    (void)timer;
+}
+
 /* Sends everything that the events of this turn have produced. */
 static void on_turn(uv_prepare_t *turn)
 {
     struct node *node = turn->data;
     service_turn(node->service);
     leadership_run(node->leadership, clock_wall_ms());
-    proposer_pump(node->proposer);
+    uint64_t now_ms = uv_now(&node->loop);
+    uint64_t due_ms = proposer_pump(node->proposer, now_ms);
+    if (due_ms != 0)
+        uv_timer_start(&node->gathering, on_gathered, due_ms - now_ms, 0);
 }
 
 static void on_hangup(struct node *node)
@@ -88,6 +97,7 @@ static void init_handles(struct node *node)
     start_workers(node);
     uv_async_init(&node->loop, &node->applied, node_on_applied);
     uv_prepare_init(&node->loop, &node->turn);
+    uv_timer_init(&node->loop, &node->gathering);
     uv_timer_init(&node->loop, &node->second);
     node_entries_open(node);
     node->applied.data = node;

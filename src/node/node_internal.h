@@ -94,8 +94,9 @@ struct node {
     struct notices *notices;
     struct http_server *http;
     char url[300];
-    uv_async_t applied; /* The store's writer has results. */
-    uv_prepare_t turn;  /* Runs before the loop sleeps. */
+    uv_async_t applied;   /* The store's writer has results. */
+    uv_prepare_t turn;    /* Runs before the loop sleeps. */
+    uv_timer_t gathering; /* Ends the proposer's wait for more commands. */
     uv_timer_t second;
     uv_signal_t signals[3];
     uint64_t handed_index; /* Last entry given to the writer. */

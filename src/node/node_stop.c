@@ -135,6 +135,7 @@ static void on_http_closed(void *context)
     gateway_detach(node->gateway);
     service_attach(node->service, NULL, NULL);
     uv_close((uv_handle_t *)&node->turn, NULL);
+    uv_close((uv_handle_t *)&node->gathering, NULL);
     event_source_attach(node->events, NULL, NULL);
     uv_close((uv_handle_t *)&node->second, NULL);
     node_entries_close(node);

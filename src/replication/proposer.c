@@ -29,7 +29,8 @@ struct batch {
     struct proposal *proposals;
     uint32_t count;
     size_t capacity;
-    uint32_t takers; /* Commands that take ids. */
+    uint32_t takers;  /* Commands that take ids. */
+    uint32_t patient; /* Commands that may wait for others. */
 };
 
 STAILQ_HEAD(batches, batch);
@@ -45,6 +46,7 @@ struct proposer {
     size_t submitted_bytes;
     uint32_t crowd;
     uint32_t last_count;              /* Commands in the last submitted entry. */
+    uint64_t last_ms;                 /* When it was submitted. */
     uint32_t takers;                  /* Unapplied commands that take ids. */
     struct batch *spares[SPARES_MAX]; /* Free batches that keep their memory. */
     uint32_t spare_count;
@@ -117,6 +119,7 @@ static struct batch *batch_new(struct proposer *proposer)
         batch->index = 0;
         batch->count = 0;
         batch->takers = 0;
+        batch->patient = 0;
         batch->bytes.length = 0;
         return batch;
     }
@@ -235,6 +238,11 @@ void proposer_add(struct proposer *proposer, struct slice commands, proposal_don
     }
 }
 
+void proposer_let_wait(struct proposer *proposer)
+{
+    proposer->open->patient++;
+}
+
 bool proposer_can_grant_early(const struct proposer *proposer, struct command *ret_command)
 {
     if (proposer->open == NULL || proposer->takers != 1)
@@ -265,27 +273,37 @@ static bool is_held(const struct proposer *proposer)
            batch->count < proposer->last_count && batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
 }
 
-void proposer_pump(struct proposer *proposer)
+static bool is_gathering(const struct proposer *proposer, uint64_t now_ms)
+{
+    const struct batch *batch = STAILQ_FIRST(&proposer->waiting);
+    return batch->patient == batch->count && batch->bytes.length < PROPOSER_GATHER_BYTES &&
+           now_ms < proposer->last_ms + PROPOSER_GATHER_MS;
+}
+
+uint64_t proposer_pump(struct proposer *proposer, uint64_t now_ms)
 {
     while (!STAILQ_EMPTY(&proposer->waiting) && cluster_can_submit(proposer->cluster) &&
            !is_held(proposer)) {
+        if (is_gathering(proposer, now_ms))
+            return proposer->last_ms + PROPOSER_GATHER_MS;
         struct batch *batch = STAILQ_FIRST(&proposer->waiting);
         struct buffer *entry = buffer_new(batch->bytes.length);
         if (entry == NULL)
-            return; /* The next turn tries again. */
+            return 0; /* The next turn tries again. */
         memcpy(entry->data, batch->bytes.data, batch->bytes.length);
         entry->length = batch->bytes.length;
         int rc = cluster_submit(proposer->cluster, entry, &batch->index);
         if (rc != 0)
             buffer_unref(entry);
         if (rc == ERR_BUSY || rc == ERR_NO_SPACE)
-            return;
+            return 0;
         batches_pop(&proposer->waiting);
         if (batch == proposer->open)
             proposer->open = NULL;
         proposer->waiting_bytes -= batch->bytes.length;
         batch->term = proposer->term;
         proposer->last_count = batch->count;
+        proposer->last_ms = now_ms;
         if (rc != 0) {
             refuse(proposer, batch, ERR_UNAVAILABLE);
             continue;
@@ -293,6 +311,7 @@ void proposer_pump(struct proposer *proposer)
         proposer->submitted_bytes += batch->bytes.length;
         STAILQ_INSERT_TAIL(&proposer->submitted, batch, link);
     }
+    return 0;
 }
 
 static struct batch *take_submitted(struct proposer *proposer)

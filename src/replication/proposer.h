@@ -7,6 +7,7 @@
  * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
  * command is submitted at once. With many clients, a batch smaller than the last entry waits until
  * that one is applied: the clients answered then send again, which makes fewer and larger entries.
+ * Small requests of many links are gathered for a moment, so that they share a sync.
  * Results match commands by their order. The queue is bounded in bytes.
  * A command with a wrong time gets a better one (log_clock.h).
  * Thread: the loop. */
@@ -67,9 +68,14 @@ void proposer_add(struct proposer *proposer, struct slice commands, proposal_don
  * proposer_begin(). */
 bool proposer_can_grant_early(const struct proposer *proposer, struct command *ret_command);
 
+/* Lets the last proposed command wait for others, until PROPOSER_GATHER_MS after the last entry was
+ * submitted. It does not wait in a batch with other commands, or in one of PROPOSER_GATHER_BYTES. */
+enum { PROPOSER_GATHER_MS = 10, PROPOSER_GATHER_BYTES = 16 * 1024 };
+void proposer_let_wait(struct proposer *proposer);
+
 /* Submits the open batch if no entry is in flight. Call it once, at the end of each turn of the
- * loop. */
-void proposer_pump(struct proposer *proposer);
+ * loop. Returns the time at which a turn is needed; 0: none is. */
+uint64_t proposer_pump(struct proposer *proposer, uint64_t now_ms);
 
 /* Takes the results of an applied log entry, also of other leaders' entries. Calls done() for
  * commands that were proposed here, in their order. */

@@ -18,6 +18,7 @@ from test_repair import damage, start_damaged
 from test_restore import backup, restore
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+NDJSON = {"content-type": "application/x-ndjson"}
 TYPE = {"content-type": "application/vnd.postoffice.link"}
 
 
@@ -130,6 +131,21 @@ def test_lost_answers_store_nothing_twice(site, centre, line, topic, linked):
     assert line.answers_to_lose == 0 and any(told.get("skipped") for _, told in line.answers)
     assert len(line.storing()) < 40
     assert sum(len(request.body) for request in line.storing()) < 3000 * 20
+
+
+def test_forty_sites_that_share_syncs_each_arrive_once_and_in_order(node, centre, topic, secret):
+    sites = [f"s{number}" for number in range(40)]
+    for name in sites:
+        node.topic(name)
+        link(node, f"http://127.0.0.1:{centre.port}", name, to=topic, bearer_token=secret)
+    wait_contact(centre, topic, len(sites))
+    for turn in range(5):
+        lines = [json.dumps({"topic": name, "payload": [name, turn]}) for name in sites]
+        sent = node.post("/api/messages/batch", "\n".join(lines), NDJSON)
+        assert sent.status in (200, 201), sent
+    wait_until(lambda: len(listed(centre, topic)) >= 5 * len(sites), "all have arrived")
+    arrived = sorted(stored(centre, topic), key=lambda payload: payload[0])
+    assert arrived == [[name, turn] for name in sorted(sites) for turn in range(5)]
 
 
 def test_an_old_request_that_arrives_late_stores_nothing(site, centre, line, topic, linked):

@@ -202,10 +202,13 @@ static void take(struct link *link, struct node *node, struct request *request, 
         oracle_violate(node->world, "a request of a link cannot be read");
     if (link_book_command(catalog_links(node->catalog), topic_id, &arrival,
                           &catalog_identity(node->catalog)->id_spaces, node_wall_ms(node),
-                          &command))
+                          &command)) {
         proposer_add(node->proposer, encoder_slice(&command), on_applied, node, request->number);
-    else
+        if (request->number % 2 == 0) /* As at a centre with many links. */
+            proposer_let_wait(node->proposer);
+    } else {
         answer(link, request, 409, (struct link_answer){.behind = true});
+    }
     encoder_close(&command);
 }
 

@@ -97,9 +97,11 @@ static void on_timer(struct event *event)
 }
 
 /* Only moves the timer earlier, like the real one. */
-static void arm(struct node *node)
+static void arm(struct node *node, uint64_t gathered_ms)
 {
-    uint64_t due = node_due_ms(node, replica_deadline_ms(node->replica));
+    uint64_t clock_ms = replica_deadline_ms(node->replica);
+    uint64_t due =
+        node_due_ms(node, gathered_ms != 0 && gathered_ms < clock_ms ? gathered_ms : clock_ms);
     if (node->armed_ms != 0 && node->armed_ms <= due)
         return;
     struct event *event = memory_new_zeroed(1, sizeof *event);
@@ -183,7 +185,7 @@ void node_turn(struct node *node)
     node_announce(node);
     node_transfer_step(node);
     leadership_run(node->leadership, node_wall_ms(node));
-    proposer_pump(node->proposer);
+    uint64_t gathered_ms = proposer_pump(node->proposer, node_clock_ms(node));
     network_read(node);
     if (journal_no_space(node))
         node_store_forget(node);
@@ -191,7 +193,7 @@ void node_turn(struct node *node)
     oracle_check(node);
     if (replica_failure(node->replica, &error) != 0)
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
-    arm(node);
+    arm(node, gathered_ms);
 }
 
 /* ---- Events ---- */

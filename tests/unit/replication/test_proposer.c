@@ -64,7 +64,7 @@ static void propose(struct fixture *fixture, uint64_t token)
 {
     command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER, 1, 1);
     proposer_end(fixture->proposer, on_done, fixture, token);
-    proposer_pump(fixture->proposer);
+    proposer_pump(fixture->proposer, 0);
 }
 
 /* When this node is deposed, the first command is in the log and the second one waits. */
@@ -167,7 +167,7 @@ static bool propose_many(struct fixture *fixture, int count)
         command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER, 1, 1);
         proposer_end(fixture->proposer, ignore_result, fixture, 0);
     }
-    proposer_pump(fixture->proposer);
+    proposer_pump(fixture->proposer, 0);
     return fixture->cluster.last_index > before;
 }
 
@@ -176,7 +176,7 @@ static bool answer_many(struct fixture *fixture, uint32_t count)
     static const struct command_result results[200];
     uint64_t before = fixture->cluster.last_index;
     proposer_applied(fixture->proposer, before, NEXT_TERM, results, count);
-    proposer_pump(fixture->proposer);
+    proposer_pump(fixture->proposer, 0);
     return fixture->cluster.last_index > before;
 }
 
@@ -236,7 +236,7 @@ static void test_largest_command_fits_any_batch(void **state)
     fixture->cluster.in_flight = false;
     propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET - 1);
     propose_bytes(fixture, BOUND_COMMAND_BYTES);
-    proposer_pump(fixture->proposer);
+    proposer_pump(fixture->proposer, 0);
     assert_true(fixture->cluster.in_flight);
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
 }
@@ -251,14 +251,50 @@ static void test_log_stays_near_the_store(void **state)
         propose_bytes(fixture, 1 << 20);
         taken += 1 << 20;
         fixture->cluster.in_flight = false;
-        proposer_pump(fixture->proposer);
+        proposer_pump(fixture->proposer, 0);
         assert_true(taken <= BOUND_APPLY_BYTES + BOUND_PROPOSAL_BYTES);
     }
     uint64_t last = fixture->cluster.last_index;
     for (uint64_t index = FIRST_INDEX + 1; index <= last; index++)
         applied(fixture, index, NEXT_TERM);
-    proposer_pump(fixture->proposer);
+    proposer_pump(fixture->proposer, 0);
     assert_int_equal(fixture->cluster.last_index, last + 1);
+}
+
+/* Returns when the proposer wants its next turn. */
+static uint64_t propose_patient(struct fixture *fixture, size_t bytes, uint64_t now_ms)
+{
+    fixture->cluster.in_flight = false;
+    propose_bytes(fixture, bytes);
+    proposer_let_wait(fixture->proposer);
+    return proposer_pump(fixture->proposer, now_ms);
+}
+
+static void test_patient_commands_share_an_entry(void **state)
+{
+    enum { NOW_MS = 5000, DUE_MS = NOW_MS + PROPOSER_GATHER_MS };
+    struct fixture *fixture = *state;
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    assert_int_equal(propose_patient(fixture, 100, NOW_MS), 0);
+    assert_int_equal(fixture->cluster.last_index, FIRST_INDEX + 1);
+    assert_int_equal(propose_patient(fixture, 100, NOW_MS + 1), DUE_MS);
+    assert_int_equal(propose_patient(fixture, 100, DUE_MS - 1), DUE_MS);
+    assert_int_equal(fixture->cluster.last_index, FIRST_INDEX + 1);
+    assert_int_equal(proposer_pump(fixture->proposer, DUE_MS), 0);
+    assert_int_equal(fixture->cluster.last_index, FIRST_INDEX + 2);
+    assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
+}
+
+static void test_large_or_other_command_ends_the_wait(void **state)
+{
+    struct fixture *fixture = *state;
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    assert_int_equal(propose_patient(fixture, 100, 0), PROPOSER_GATHER_MS);
+    assert_int_equal(propose_patient(fixture, PROPOSER_GATHER_BYTES, 0), 0);
+    assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
+    assert_int_equal(propose_patient(fixture, 100, 0), PROPOSER_GATHER_MS);
+    assert_true(propose_many(fixture, 1));
+    assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
 }
 
 #define FIXTURE_TEST(test) cmocka_unit_test_setup_teardown(test, open_fixture, close_fixture)
@@ -273,6 +309,8 @@ int main(void)
         FIXTURE_TEST(test_leading_again_decides_it),
         FIXTURE_TEST(test_undecided_expires),
         FIXTURE_TEST(test_small_batch_waits),
+        FIXTURE_TEST(test_patient_commands_share_an_entry),
+        FIXTURE_TEST(test_large_or_other_command_ends_the_wait),
         FIXTURE_TEST(test_batch_goes_after_the_answers),
         FIXTURE_TEST(test_largest_command_fits_any_batch),
         FIXTURE_TEST(test_log_stays_near_the_store),
