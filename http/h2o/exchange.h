@@ -24,7 +24,7 @@
 enum {
     EXCHANGE_HEADERS_MAX = 20,
     EXCHANGE_ROOM = 320, /* The usual answer to publishing fits into it. */
-    EXCHANGE_HOLDER_BYTES = 832,
+    EXCHANGE_HOLDER_BYTES = 896,
 };
 
 enum exchange_step {

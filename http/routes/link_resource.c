@@ -32,9 +32,8 @@ static void on_stored(struct request *request, const struct backend_result *resu
     const struct link_mark *mark =
         backend->link_find(backend->context, request->parameter, &receipt->head);
     if (result->published.behind) {
-        struct problem problem = {0};
-        problem_set(&problem, 409, "link_behind", "This link has brought later messages already.");
-        request_fail(request, &problem);
+        request_refuse(request, 409, "link_behind",
+                       "This link has brought later messages already.");
         return;
     }
     struct json_writer json = request_data_begin(request);
@@ -76,9 +75,7 @@ static void store(struct request *request, struct link_body *body, const char *f
 {
     const struct backend *backend = request_backend(request);
     if (fault != NULL) {
-        struct problem problem = {0};
-        problem_set(&problem, 400, "invalid", fault);
-        request_fail(request, &problem);
+        request_refuse(request, 400, "invalid", fault);
         return;
     }
     size_t size = body->refusal_count * sizeof *body->refusals;

@@ -70,6 +70,13 @@ void request_send_json(struct request *request, int status)
     request_send(request, status, json_type);
 }
 
+void request_refuse(struct request *request, int status, const char *code, const char *detail)
+{
+    struct problem problem = {0};
+    problem_set(&problem, status, code, detail);
+    request_fail(request, &problem);
+}
+
 struct json_writer request_data_begin(struct request *request)
 {
     struct json_writer json = json_writer_of(&request->answer);

@@ -7,13 +7,6 @@
 #include "http/server/identity.h"
 #include "http/server/origin.h"
 
-static void fail(struct request *request, int status, const char *code, const char *detail)
-{
-    struct problem problem = {0};
-    problem_set(&problem, status, code, detail);
-    request_fail(request, &problem);
-}
-
 /* A body without a content type counts as JSON, and the type of an empty body does not matter. */
 static bool type_is_json(const struct request *request)
 {
@@ -82,7 +75,8 @@ static bool is_encoded(const struct request *request)
 static void refuse_encoding(struct request *request)
 {
     request_header(request, "accept-encoding", slice_text("identity"));
-    fail(request, 415, "unsupported_media_type", "The body must not have a content-encoding.");
+    request_refuse(request, 415, "unsupported_media_type",
+                   "The body must not have a content-encoding.");
 }
 
 static void run(struct request *request, const struct route *route)
@@ -92,8 +86,9 @@ static void run(struct request *request, const struct route *route)
     else if (route->traits & ROUTE_INBOX)
         inbox_door_enter(request);
     else if ((route->traits & ROUTE_JSON) && !type_is_json(request))
-        fail(request, 415, "unsupported_media_type",
-             "The header Content-Type must be application/json (curl sets it with --json).");
+        request_refuse(
+            request, 415, "unsupported_media_type",
+            "The header Content-Type must be application/json (curl sets it with --json).");
     else if (read_query(request, route))
         dispatch_admitted(request);
 }
@@ -151,10 +146,10 @@ void dispatch(struct request *request)
         if (cors_preflight(request))
             return;
         request_header(request, "allow", arena_copy(&request->arena, slice_text(match.allow)));
-        fail(request, 405, "method_not_allowed", "This path does not allow that method.");
+        request_refuse(request, 405, "method_not_allowed", "This path does not allow that method.");
         return;
     case ROUTER_NONE:
-        fail(request, 404, "not_found", "There is no such path.");
+        request_refuse(request, 404, "not_found", "There is no such path.");
         return;
     }
 }

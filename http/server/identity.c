@@ -113,11 +113,9 @@ static void challenge(struct request *request)
 
 static void refuse(struct request *request, int status, const char *code, const char *detail)
 {
-    struct problem problem = {0};
     if (status == 401)
         challenge(request);
-    problem_set(&problem, status, code, detail);
-    request_fail(request, &problem);
+    request_refuse(request, status, code, detail);
 }
 
 static bool refuse_unknown(struct request *request, const char *detail)
@@ -131,15 +129,29 @@ void identity_refuse_token(struct request *request)
     refuse_unknown(request, unknown_token);
 }
 
+/* Copies the caller's borrowed texts. The usual caller needs no malloc(). */
+static void keep_caller(struct request *request)
+{
+    struct backend_caller *caller = &request->caller;
+    size_t length = caller->name.length;
+    if (length > 0 && length < sizeof request->caller_name) {
+        memmove(request->caller_name, caller->name.data, length);
+        request->caller_name[length] = '\0';
+        caller->name = slice_of(request->caller_name, length);
+    } else {
+        caller->name = arena_copy(&request->arena, caller->name);
+    }
+    if (caller->topics.length > 0)
+        caller->topics = arena_copy(&request->arena, caller->topics);
+}
+
 static bool identify(struct request *request)
 {
     struct backend_caller *caller = &request->caller;
     const char *fault = find_caller(request, &request->arena, caller, &request->by_cookie);
     if (fault != NULL)
         return refuse_unknown(request, fault);
-    caller->name = arena_copy(&request->arena, caller->name);
-    if (caller->topics.length > 0)
-        caller->topics = arena_copy(&request->arena, caller->topics);
+    keep_caller(request);
     return true;
 }
 
@@ -179,8 +191,7 @@ static const char *find_sender(struct request *request, struct slice token)
         return "This inbox needs a token: as Bearer, as the password of Basic, or as ?token=.";
     if (!identity_of_token(request, token, caller) || caller->kind == CALLER_ANONYMOUS)
         return unknown_token;
-    caller->name = arena_copy(&request->arena, caller->name);
-    caller->topics = arena_copy(&request->arena, caller->topics);
+    keep_caller(request);
     return NULL;
 }
 

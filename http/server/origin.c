@@ -68,7 +68,6 @@ static bool is_foreign(const struct request *request, struct slice host)
 
 bool origin_admit(struct request *request)
 {
-    struct problem problem = {0};
     struct slice host;
     const char *fault = NULL;
     if (request->forwarded || (request->route->right == RIGHT_NONE && !changes(request)))
@@ -77,12 +76,15 @@ bool origin_admit(struct request *request)
     if (changes(request))
         fault = find_fault(request, named ? host : slice_of(NULL, 0));
     if (!named && !request->old) /* RFC 9112, section 3.2. */
-        problem_set(&problem, 400, "bad_request", "The header Host is missing.");
+        request_refuse(request, 400, "bad_request", "The header Host is missing.");
     else if (fault != NULL)
-        problem_set(&problem, 403, "cross_origin", fault);
+        request_refuse(request, 403, "cross_origin", fault);
     else if (named && is_foreign(request, host))
-        problem_set(&problem, 403, "foreign_host",
-                    "This node accepts requests without a token only on loopback: the header Host "
-                    "must be localhost, a loopback address or the host of --advertise-url.");
-    return !request_failed(request, &problem);
+        request_refuse(
+            request, 403, "foreign_host",
+            "This node accepts requests without a token only on loopback: the header Host "
+            "must be localhost, a loopback address or the host of --advertise-url.");
+    else
+        return true;
+    return false;
 }

@@ -11,6 +11,7 @@
 #ifndef POSTOFFICE_HTTP_REQUEST_H
 #define POSTOFFICE_HTTP_REQUEST_H
 
+#include "base/bounds.h"
 #include "base/codec.h"
 #include "base/json_write.h"
 #include "base/list.h"
@@ -67,7 +68,8 @@ struct request {
     const struct route *route;
     struct slice parameter;       /* It is the path's parameter, or empty. */
     struct query_string query;    /* It was checked against the route. */
-    struct backend_caller caller; /* Its texts live in the arena. */
+    struct backend_caller caller; /* Its texts live in the next member, or in the arena. */
+    char caller_name[BOUND_TOKEN_NAME + 1];
     struct slice topic; /* For a limited caller: that of the publisher, message or replay. */
     bool by_cookie;     /* The cookie of the web admin has identified the caller. */
     enum backend_consistency consistency;
@@ -120,6 +122,8 @@ struct json_writer request_data_begin(struct request *request);
 /* Ends the answer's object, with the warnings if there are any, and sends it. */
 void request_data_send(struct request *request, struct json_writer *json, int status);
 void request_fail(struct request *request, const struct problem *problem);
+/* Does the same for a problem that has nothing but these. */
+void request_refuse(struct request *request, int status, const char *code, const char *detail);
 /* Answers with the problem if there is one, and returns whether it did. Otherwise it keeps the
  * warnings for the answer. */
 bool request_failed(struct request *request, const struct problem *problem);

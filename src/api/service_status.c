@@ -22,7 +22,7 @@ enum {
 
 const struct writer_statistics *service_statistics(struct service *service)
 {
-    uint64_t now_ms = clock_ms();
+    uint64_t now_ms = uv_now(service->parts.loop);
     if (service->writer_ms == 0 || now_ms - service->writer_ms >= STATISTICS_MS) {
         service->writer = writer_statistics(service->parts.writer);
         service->writer_ms = now_ms;

@@ -14,6 +14,7 @@ struct run_writer {
     size_t chunk_bytes; /* The largest size of a chunk. */
     size_t left;        /* Bytes after the open chunk. */
     uint32_t number;    /* The open chunk's number. */
+    struct key key;     /* Its key. */
     uint8_t *chunk;
     size_t length;
     size_t filled;
@@ -26,19 +27,19 @@ static enum database chunk_database(uint32_t number)
 
 static int writer_next(struct run_writer *writer, struct error *error)
 {
-    struct key key = key_of_chunk(writer->first_id, writer->number);
+    writer->key = key_of_chunk(writer->first_id, writer->number);
     writer->length = writer->left < writer->chunk_bytes ? writer->left : writer->chunk_bytes;
     writer->left -= writer->length;
     writer->filled = 0;
-    return record_reserve(writer->transaction, chunk_database(writer->number), key_slice(&key),
-                          writer->length, writer->newest, &writer->chunk, error);
+    return record_reserve(writer->transaction, chunk_database(writer->number),
+                          key_slice(&writer->key), writer->length, writer->newest, &writer->chunk,
+                          error);
 }
 
 static void writer_seal(struct run_writer *writer)
 {
-    struct key key = key_of_chunk(writer->first_id, writer->number);
-    record_seal(writer->transaction, chunk_database(writer->number), key_slice(&key), writer->chunk,
-                writer->length);
+    record_seal(writer->transaction, chunk_database(writer->number), key_slice(&writer->key),
+                writer->chunk, writer->length);
 }
 
 static int writer_add(struct run_writer *writer, struct slice bytes, struct error *error)
