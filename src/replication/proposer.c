@@ -261,7 +261,7 @@ static void refuse(struct proposer *proposer, struct batch *batch, int code)
 }
 
 /* Returns whether the next entry must wait. Clients that were just answered usually send again at
- * once, so a batch waits until it is as large as the last entry or that one is applied. Nothing is
+ * once, so a batch waits until it is as large as the last entry or two crowds, or that entry is applied. Nothing is
  * submitted while the store lags behind the log: the log could come to hold more than the store has
  * space for. */
 static bool is_held(const struct proposer *proposer)
@@ -270,7 +270,8 @@ static bool is_held(const struct proposer *proposer)
     if (proposer->submitted_bytes >= BOUND_APPLY_BYTES)
         return true;
     return !STAILQ_EMPTY(&proposer->submitted) && proposer->last_count >= proposer->crowd &&
-           batch->count < proposer->last_count && batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
+           batch->count < proposer->last_count && batch->count < 2 * proposer->crowd &&
+           batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
 }
 
 static bool is_gathering(const struct proposer *proposer, uint64_t now_ms)

@@ -5,8 +5,7 @@
  *   done(result) <-- proposer_applied() <-- store <-- committed --+
  *
  * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
- * command is submitted at once. With many clients, a batch smaller than the last entry waits until
- * that one is applied: the clients answered then send again, which makes fewer and larger entries.
+ * command is submitted at once. With many clients, a small batch waits until the last entry is applied: the clients answered then send again, which makes fewer and larger entries.
  * Small requests of many links are gathered for a moment, so that they share a sync.
  * Results match commands by their order. The queue is bounded in bytes.
  * A command with a wrong time gets a better one (log_clock.h).

@@ -187,7 +187,7 @@ static void test_small_batch_waits(void **state)
     fixture->cluster.in_flight = false;
     assert_true(propose_many(fixture, 100));
     fixture->cluster.in_flight = false; /* Committed, and not yet applied. */
-    assert_false(propose_many(fixture, 99));
+    assert_false(propose_many(fixture, 2 * PROPOSER_CROWD - 1));
     assert_true(propose_many(fixture, 1));
     fixture->cluster.in_flight = false;
     assert_false(propose_many(fixture, 5));
