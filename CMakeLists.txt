@@ -44,7 +44,7 @@ function(add_layer name folder)
     target_link_libraries(${name} PUBLIC project_options ${ARGN})
 endfunction()
 
-add_layer(base base Threads::Threads PkgConfig::OPENSSL)
+add_layer(base base Threads::Threads PkgConfig::OPENSSL PkgConfig::UV)
 add_layer(model storage/model base PkgConfig::XXHASH)
 add_layer(storage_db storage/db model base PkgConfig::LMDB PkgConfig::XXHASH)
 add_layer(storage_tables storage/tables storage_db)

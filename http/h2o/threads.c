@@ -70,14 +70,14 @@ static void finish(struct http_threads *threads)
     }
     queue_close(&common->arrivals);
     /* libuv finishes the handles of one turn in reverse order. */
-    uv_close((uv_handle_t *)&common->arrived, on_closed);
+    wakeup_close(&common->arrived, on_closed);
     uv_close((uv_handle_t *)&threads->idle, NULL);
     uv_close((uv_handle_t *)&threads->check, NULL);
 }
 
-static void on_arrived(uv_async_t *async)
+static void on_arrived(void *context)
 {
-    struct http_threads *threads = async->data;
+    struct http_threads *threads = context;
     struct queue_items items = STAILQ_HEAD_INITIALIZER(items);
     queue_take(&threads->common.arrivals, &items);
     for (struct queue_item *item; (item = queue_items_pop(&items)) != NULL;)
@@ -96,10 +96,11 @@ struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options 
     common->options = *options;
     common->running = options->count;
     queue_init(&common->arrivals);
-    uv_async_init(loop, &common->arrived, on_arrived);
+    if (wakeup_open(loop, &common->arrived, on_arrived, threads) != 0)
+        abort();
     uv_idle_init(loop, &threads->idle);
     uv_check_init(loop, &threads->check);
-    common->arrived.data = threads->idle.data = threads->check.data = threads;
+    threads->idle.data = threads->check.data = threads;
     for (uint32_t i = 0; i < options->count; i++) {
         struct worker *worker = &threads->workers[i];
         worker->common = common;

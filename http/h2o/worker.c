@@ -19,6 +19,8 @@
 
 enum {
     TURN_ANSWERS = 32,
+    GATHERED_REQUESTS = 32,
+    GATHER_US = 500,
     DRAIN_BYTES = 256 * 1024,
     DRAIN_MS = 2000,
 };
@@ -217,6 +219,28 @@ static h2o_socket_t *watch(int fd, h2o_socket_cb on_readable)
     return socket;
 }
 
+static void run_turn(h2o_loop_t *loop, int32_t wait_ms)
+{
+    if (h2o_evloop_run(loop, wait_ms) != 0 && errno != EINTR)
+        abort();
+}
+
+/* Also takes the requests that have come meanwhile, because the loop, once woken, would put the
+ * first few into a log entry of their own. Never waits. */
+static void hand_over(struct worker *worker, h2o_loop_t *loop)
+{
+    uint64_t until_us = clock_us() + GATHER_US;
+    uint32_t before;
+    do {
+        before = worker->arrival_count;
+        if (before < GATHERED_REQUESTS)
+            run_turn(loop, 0);
+    } while (worker->arrival_count > before && clock_us() < until_us);
+    worker->arrival_count = 0;
+    if (queue_push_all(&worker->common->arrivals, &worker->arrivals))
+        wakeup_send(&worker->common->arrived);
+}
+
 void *worker_run(void *context)
 {
     struct worker *worker = context;
@@ -234,10 +258,9 @@ void *worker_run(void *context)
     h2o_socket_t *timer = watch(self.timer_fd, on_timer);
     h2o_socket_t *woken = watch(fcntl(worker->wake_fd, F_DUPFD_CLOEXEC, 0), on_woken);
     while (!self.closes || worker->connection_count > 0) {
-        if (h2o_evloop_run(loop, INT32_MAX) != 0 && errno != EINTR)
-            abort();
-        if (queue_push_all(&common->arrivals, &worker->arrivals))
-            uv_async_send(&common->arrived);
+        run_turn(loop, INT32_MAX);
+        if (worker->arrival_count > 0)
+            hand_over(worker, loop);
     }
     h2o_socket_close(timer);
     h2o_socket_close(woken);
@@ -245,6 +268,6 @@ void *worker_run(void *context)
     h2o_config_dispose(&self.config);
     h2o_evloop_destroy(loop);
     common->running--;
-    uv_async_send(&common->arrived);
+    wakeup_send(&common->arrived);
     return NULL;
 }

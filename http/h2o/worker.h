@@ -13,6 +13,7 @@
 #define POSTOFFICE_HTTP_WORKER_H
 
 #include "base/log_throttle.h"
+#include "base/wakeup.h"
 #include "http/h2o/threads.h"
 
 #include <h2o.h>
@@ -29,7 +30,7 @@ enum { BLOCKS_KEPT = 512 };
 struct worker_common {
     struct threads_options options;
     struct queue arrivals; /* It holds exchanges for the loop. */
-    uv_async_t arrived;
+    struct wakeup arrived;
     atomic_uint running; /* So many threads have not ended. */
     atomic_uint connection_count;
     atomic_size_t input_bytes; /* The last sweeps have counted these bytes. */
@@ -50,9 +51,10 @@ struct worker {
 
     LIST_HEAD(, connection) connections;
     struct queue_items arrivals; /* They go to the loop at the end of the turn. */
-    struct queue_items unsent;   /* These answers wait for the next turn. */
-    uint64_t paused_us;          /* They have waited since then. */
-    size_t input_bytes;          /* This is the thread's part of the common sums. */
+    uint32_t arrival_count;
+    struct queue_items unsent; /* These answers wait for the next turn. */
+    uint64_t paused_us;        /* They have waited since then. */
+    size_t input_bytes;        /* This is the thread's part of the common sums. */
     size_t answer_bytes;
     size_t sent_bytes; /* So many bytes of large answers were sent since the last sweep. */
     uint64_t peak_ms;  /* Much memory was last in use then; 0: that is long ago. */

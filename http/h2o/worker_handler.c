@@ -129,6 +129,7 @@ static void give_to_loop(struct transfer *transfer)
     transfer->away = true;
     connection->unanswered++;
     STAILQ_INSERT_TAIL(&connection->worker->arrivals, &transfer->exchange.item, next);
+    connection->worker->arrival_count++;
 }
 
 /* h2o can send nothing more for it. */

@@ -265,9 +265,9 @@ void cluster_pump(struct cluster *cluster)
         arm(cluster);
 }
 
-void cluster_on_wake(uv_async_t *wake)
+void cluster_on_wake(void *context)
 {
-    cluster_pump(wake->data);
+    cluster_pump(context);
 }
 
 /* Warns after a pause: this node's heartbeats were late, or it may wrongly think that the leader is
@@ -322,7 +322,7 @@ static void arm(struct cluster *cluster)
 void cluster_wake(void *context)
 {
     struct cluster *cluster = context;
-    uv_async_send(&cluster->wake);
+    wakeup_send(&cluster->wake);
 }
 
 /* --- Calls -------------------------------------------------------------- */

@@ -19,6 +19,7 @@
 #include "base/log_throttle.h"
 #include "base/memory.h"
 #include "base/stall.h"
+#include "base/wakeup.h"
 #include "raft/cluster/bootstrap.h"
 #include "raft/cluster/calls.h"
 #include "raft/cluster/cluster.h"
@@ -112,7 +113,7 @@ struct cluster {
     struct calls calls;
     struct cluster_transfer transfer;
 
-    uv_async_t wake;
+    struct wakeup wake;
     uv_timer_t timer;
     uint64_t armed_ms; /* When the timer fires; 0: it is not running. */
 
@@ -165,7 +166,7 @@ void cluster_fail(struct cluster *cluster, const struct error *error);
 void cluster_pump(struct cluster *cluster);
 /* Schedules cluster_pump(). Any thread. */
 void cluster_wake(void *cluster);
-void cluster_on_wake(uv_async_t *wake);
+void cluster_on_wake(void *context);
 void cluster_on_timer(uv_timer_t *timer);
 void cluster_on_written(void *cluster, struct log_write *write);
 void cluster_on_read(void *cluster, struct log_read *read);

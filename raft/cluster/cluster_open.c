@@ -262,20 +262,19 @@ static void on_handle_closed(uv_handle_t *handle)
 static void close_handles(struct cluster *cluster)
 {
     uv_close((uv_handle_t *)&cluster->timer, on_handle_closed);
-    uv_close((uv_handle_t *)&cluster->wake, on_handle_closed);
+    wakeup_close(&cluster->wake, on_handle_closed);
 }
 
 /* Frees the cluster on failure, through on_handle_closed() once there are handles. */
 static int start(struct cluster *cluster, struct error *error)
 {
-    int number = uv_async_init(cluster->loop, &cluster->wake, cluster_on_wake);
+    int number = wakeup_open(cluster->loop, &cluster->wake, cluster_on_wake, cluster);
     if (number != 0) {
         free_state(cluster);
         free_cluster(cluster);
         return error_set(error, ERR_IO, "start the cluster: %s", uv_strerror(number));
     }
     uv_timer_init(cluster->loop, &cluster->timer);
-    cluster->wake.data = cluster;
     cluster->timer.data = cluster;
     cluster->handles_open = 2;
     int rc = cluster->options.listen == NULL ? 0 : members_open(cluster, error);

@@ -10,6 +10,7 @@
 #include "target_proxy_setting.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -95,12 +96,12 @@ static void raise_descriptor_limit(void)
 static void init_handles(struct node *node)
 {
     start_workers(node);
-    uv_async_init(&node->loop, &node->applied, node_on_applied);
+    if (wakeup_open(&node->loop, &node->applied, node_on_applied, node) != 0)
+        abort();
     uv_prepare_init(&node->loop, &node->turn);
     uv_timer_init(&node->loop, &node->gathering);
     uv_timer_init(&node->loop, &node->second);
     node_entries_open(node);
-    node->applied.data = node;
     node->turn.data = node;
     node->second.data = node;
     for (unsigned i = 0; i < PROCESS_SIGNALS; i++) {

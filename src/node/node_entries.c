@@ -197,9 +197,9 @@ void node_take_applied(struct node *node)
     emit_message_events(node);
 }
 
-void node_on_applied(uv_async_t *async)
+void node_on_applied(void *context)
 {
-    struct node *node = async->data;
+    struct node *node = context;
     if (node->cluster == NULL)
         return; /* Shutdown: on_cluster_closed() has taken all results. */
     tell_durable(node);
@@ -213,7 +213,7 @@ void node_on_applied(uv_async_t *async)
 void node_wake_applied(void *context)
 {
     struct node *node = context;
-    uv_async_send(&node->applied);
+    wakeup_send(&node->applied);
 }
 
 /* ---- Leadership ---- */

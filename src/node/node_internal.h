@@ -5,6 +5,7 @@
 #ifndef POSTOFFICE_NODE_INTERNAL_H
 #define POSTOFFICE_NODE_INTERNAL_H
 
+#include "base/wakeup.h"
 #include "cluster_secret.h"
 #include "http/server/server.h"
 #include "raft/cluster/cluster.h"
@@ -94,9 +95,9 @@ struct node {
     struct notices *notices;
     struct http_server *http;
     char url[300];
-    uv_async_t applied;   /* The store's writer has results. */
-    uv_prepare_t turn;    /* Runs before the loop sleeps. */
-    uv_timer_t gathering; /* Ends the proposer's wait for more commands. */
+    struct wakeup applied; /* The store's writer has results. */
+    uv_prepare_t turn;     /* Runs before the loop sleeps. */
+    uv_timer_t gathering;  /* Ends the proposer's wait for more commands. */
     uv_timer_t second;
     uv_signal_t signals[3];
     uint64_t handed_index; /* Last entry given to the writer. */
@@ -118,7 +119,7 @@ void node_entries_close(struct node *node);
 struct cluster_callbacks node_cluster_callbacks(struct node *node);
 /* Called on the writer's thread, and then on the loop, when it has results. */
 void node_wake_applied(void *context);
-void node_on_applied(uv_async_t *async);
+void node_on_applied(void *context);
 /* Takes applied entries from the writer and passes their results on. */
 void node_take_applied(struct node *node);
 

@@ -40,11 +40,11 @@ static void on_last_turn(uv_check_t *check)
     struct node *node = check->data;
     if (!node->stop->has_turned) {
         node->stop->has_turned = true;
-        uv_async_send(&node->applied);
+        wakeup_send(&node->applied);
         return;
     }
     uv_close((uv_handle_t *)check, NULL);
-    uv_close((uv_handle_t *)&node->applied, NULL);
+    wakeup_close(&node->applied, NULL);
     for (unsigned i = 0; i < 3; i++)
         uv_close((uv_handle_t *)&node->signals[i], NULL);
     /* libuv has taken its handlers away, and ours with them. */
@@ -69,7 +69,7 @@ static void on_dispatcher_closed(void *context)
     uv_check_init(&node->loop, &node->stop->last_turn);
     node->stop->last_turn.data = node;
     uv_check_start(&node->stop->last_turn, on_last_turn);
-    uv_async_send(&node->applied);
+    wakeup_send(&node->applied);
 }
 
 static void on_gateway_closed(void *context)
