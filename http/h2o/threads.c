@@ -75,13 +75,30 @@ static void finish(struct http_threads *threads)
     uv_close((uv_handle_t *)&threads->check, NULL);
 }
 
+/* The next request's pointer to its body was fetched one request earlier. */
+static void prefetch_requests(struct queue_item *item)
+{
+    enum { HEADER_BYTES = 256, BODY_BYTES = 2048 };
+    if (item == NULL)
+        return;
+    struct slice body = transfer_of(item)->exchange.body;
+    prefetch(body.data, body.length < BODY_BYTES ? body.length : BODY_BYTES);
+    if (STAILQ_NEXT(item, next) == NULL)
+        return;
+    const struct transfer *transfer = transfer_of(STAILQ_NEXT(item, next));
+    prefetch(&transfer->exchange, offsetof(struct exchange, headers));
+    prefetch(transfer->exchange.holder, EXCHANGE_HOLDER_BYTES + HEADER_BYTES);
+}
+
 static void on_arrived(void *context)
 {
     struct http_threads *threads = context;
     struct queue_items items = STAILQ_HEAD_INITIALIZER(items);
     queue_take(&threads->common.arrivals, &items);
-    for (struct queue_item *item; (item = queue_items_pop(&items)) != NULL;)
-        threads->events.arrived(threads->events.context, container_of(item, struct exchange, item));
+    for (struct queue_item *item; (item = queue_items_pop(&items)) != NULL;) {
+        prefetch_requests(STAILQ_FIRST(&items));
+        threads->events.arrived(threads->events.context, &transfer_of(item)->exchange);
+    }
     if (threads->common.running == 0)
         finish(threads);
 }

@@ -18,8 +18,8 @@
 #include <sys/timerfd.h>
 
 enum {
-    TURN_ANSWERS = 32,
-    GATHERED_REQUESTS = 32,
+    GROUP_MIN = 32,
+    GROUP_MAX = 64,
     GATHER_US = 500,
     DRAIN_BYTES = 256 * 1024,
     DRAIN_MS = 2000,
@@ -155,6 +155,30 @@ static void on_timer(h2o_socket_t *socket, const char *error)
         run_timer(worker_sweep(self.worker));
 }
 
+/* Returns how many requests or answers are passed on together. Larger groups make fewer log entries;
+ * smaller ones keep all threads busy. */
+static uint32_t group_size(const struct worker *worker)
+{
+    uint32_t size = worker->connection_count / 4;
+    return size < GROUP_MIN ? GROUP_MIN : size < GROUP_MAX ? size : GROUP_MAX;
+}
+
+/* The next answer's pointers were fetched one answer earlier. */
+static void prefetch_answers(struct queue_item *item)
+{
+    if (item == NULL)
+        return;
+    const struct transfer *transfer = transfer_of(item);
+    prefetch(transfer->connection, sizeof *transfer->connection);
+    if (transfer->request != NULL)
+        prefetch(transfer->request, sizeof *transfer->request);
+    if (STAILQ_NEXT(item, next) == NULL)
+        return;
+    transfer = transfer_of(STAILQ_NEXT(item, next));
+    prefetch(transfer, offsetof(struct transfer, exchange.headers[4]));
+    prefetch(transfer->exchange.room, EXCHANGE_ROOM / 2);
+}
+
 /* Sends a few answers, and the others in later turns. Meanwhile the first clients send again, so
  * that the loop and the disk work while this thread does. Answers that have had to wait get as much
  * time as the other sockets took. */
@@ -164,11 +188,13 @@ static void send_answers(struct worker *worker)
     uint64_t until_us = STAILQ_EMPTY(unsent) ? 0 : 2 * clock_us() - worker->paused_us;
     queue_take(&worker->answers, unsent);
     for (unsigned sent = 0; !STAILQ_EMPTY(unsent); sent++) {
-        if (sent >= TURN_ANSWERS && (worker->paused_us = clock_us()) >= until_us) {
+        if (sent >= group_size(worker) && (worker->paused_us = clock_us()) >= until_us) {
             eventfd_write(worker->wake_fd, 1);
             return;
         }
-        handler_answer(container_of(queue_items_pop(unsent), struct exchange, item));
+        struct transfer *transfer = transfer_of(queue_items_pop(unsent));
+        prefetch_answers(STAILQ_FIRST(unsent));
+        handler_answer(&transfer->exchange);
     }
 }
 
@@ -233,7 +259,7 @@ static void hand_over(struct worker *worker, h2o_loop_t *loop)
     uint32_t before;
     do {
         before = worker->arrival_count;
-        if (before < GATHERED_REQUESTS)
+        if (before < group_size(worker))
             run_turn(loop, 0);
     } while (worker->arrival_count > before && clock_us() < until_us);
     worker->arrival_count = 0;

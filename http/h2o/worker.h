@@ -82,6 +82,19 @@ struct transfer {
 
 enum { TRANSFER_BYTES = 4000 }; /* Each takes so much, with room for a small request. */
 
+/* Has the processor fetch memory that the other thread has written, a request before it is needed. */
+static inline void prefetch(const void *memory, size_t length)
+{
+    for (size_t at = 0; at < length; at += 64)
+        __builtin_prefetch((const char *)memory + at);
+    __asm__ volatile(""); /* GCC drops the calls of a function that does nothing else. */
+}
+
+static inline struct transfer *transfer_of(struct queue_item *item)
+{
+    return container_of(item, struct transfer, exchange.item);
+}
+
 typedef void (*arrival_cb)(const h2o_arrival_t *arrival, void *context);
 
 struct protocol {
