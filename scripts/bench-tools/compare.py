@@ -4,6 +4,7 @@ each, and only the ratios of neighbours count. On a disk the cluster that was st
 is up to 15 % slower in bulk, so after half of the turns both begin anew, the other one
 first."""
 
+import argparse
 import contextlib
 import io
 import statistics
@@ -56,6 +57,10 @@ def print_comparison(connections, bulk, rows):
     print(f"| {what} | {connections} | {' | '.join(cells)} |", flush=True)
 
 
+def chosen_rows(arguments: argparse.Namespace) -> list[tuple[int, int]]:
+    return [(count, 0) for count in arguments.connections] or list(ROWS)
+
+
 def measure_round(arguments, sides, first, slices):
     """All rows, with the clusters started one after the other, `first` first."""
     clusters = {}
@@ -66,7 +71,7 @@ def measure_round(arguments, sides, first, slices):
                 binary, arguments.data_dir, [*flags, *arguments.flags], arguments.nodes
             )
             publish.run_wrk(clusters[i], 16, 1)
-        return [measure_turns(clusters, *row, slices) for row in ROWS]
+        return [measure_turns(clusters, *row, slices) for row in chosen_rows(arguments)]
     finally:
         for cluster in clusters.values():
             cluster.close()
@@ -82,7 +87,7 @@ def compare(arguments, sides):
         "| p50 µs: against | this | ratio | p99/p50: against | this |"
     )
     print("|---" * 16 + "|")
-    for (connections, bulk), *turns in zip(ROWS, *rounds):
+    for (connections, bulk), *turns in zip(chosen_rows(arguments), *rounds):
         print_comparison(connections, bulk, turns[0] + turns[1])
 
 
