@@ -155,8 +155,8 @@ static void on_timer(h2o_socket_t *socket, const char *error)
         run_timer(worker_sweep(self.worker));
 }
 
-/* Returns how many requests or answers are passed on together. Larger groups make fewer log entries;
- * smaller ones keep all threads busy. */
+/* Returns how many requests or answers are passed on together. Larger groups make fewer log
+ * entries; smaller ones keep all threads busy. */
 static uint32_t group_size(const struct worker *worker)
 {
     uint32_t size = worker->connection_count / 4;

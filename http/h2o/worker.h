@@ -82,7 +82,7 @@ struct transfer {
 
 enum { TRANSFER_BYTES = 4000 }; /* Each takes so much, with room for a small request. */
 
-/* Has the processor fetch memory that the other thread has written, a request before it is needed. */
+/* Has the processor fetch memory that the other thread has written, one request ahead. */
 static inline void prefetch(const void *memory, size_t length)
 {
     for (size_t at = 0; at < length; at += 64)

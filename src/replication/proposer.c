@@ -261,9 +261,9 @@ static void refuse(struct proposer *proposer, struct batch *batch, int code)
 }
 
 /* Returns whether the next entry must wait. Clients that were just answered usually send again at
- * once, so a batch waits until it is as large as the last entry or two crowds, or that entry is applied. Nothing is
- * submitted while the store lags behind the log: the log could come to hold more than the store has
- * space for. */
+ * once, so a batch waits until it is as large as the last entry or two crowds, or that entry is
+ * applied. Nothing is submitted while the store lags behind the log: the log could come to hold
+ * more than the store has space for. */
 static bool is_held(const struct proposer *proposer)
 {
     const struct batch *batch = STAILQ_FIRST(&proposer->waiting);

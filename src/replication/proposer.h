@@ -5,7 +5,8 @@
  *   done(result) <-- proposer_applied() <-- store <-- committed --+
  *
  * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
- * command is submitted at once. With many clients, a small batch waits until the last entry is applied: the clients answered then send again, which makes fewer and larger entries.
+ * command is submitted at once. With many clients, a small batch waits until the last entry is
+ * applied: the clients answered then send again, which makes fewer and larger entries.
  * Small requests of many links are gathered for a moment, so that they share a sync.
  * Results match commands by their order. The queue is bounded in bytes.
  * A command with a wrong time gets a better one (log_clock.h).
@@ -68,7 +69,8 @@ void proposer_add(struct proposer *proposer, struct slice commands, proposal_don
 bool proposer_can_grant_early(const struct proposer *proposer, struct command *ret_command);
 
 /* Lets the last proposed command wait for others, until PROPOSER_GATHER_MS after the last entry was
- * submitted. It does not wait in a batch with other commands, or in one of PROPOSER_GATHER_BYTES. */
+ * submitted. The wait ends when its batch has PROPOSER_GATHER_BYTES, or a command that may not
+ * wait. */
 enum { PROPOSER_GATHER_MS = 10, PROPOSER_GATHER_BYTES = 16 * 1024 };
 void proposer_let_wait(struct proposer *proposer);
 
