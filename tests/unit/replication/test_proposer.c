@@ -297,6 +297,19 @@ static void test_large_or_other_command_ends_the_wait(void **state)
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
 }
 
+/* The memory of an applied batch is used for the next one. */
+static void test_other_command_does_not_wait_after_a_patient_one(void **state)
+{
+    struct fixture *fixture = *state;
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    assert_int_equal(propose_patient(fixture, 100, PROPOSER_GATHER_MS), 0);
+    applied(fixture, fixture->cluster.last_index, NEXT_TERM);
+    fixture->cluster.in_flight = false;
+    propose_bytes(fixture, 100);
+    assert_int_equal(proposer_pump(fixture->proposer, PROPOSER_GATHER_MS + 1), 0);
+    assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
+}
+
 #define FIXTURE_TEST(test) cmocka_unit_test_setup_teardown(test, open_fixture, close_fixture)
 
 int main(void)
@@ -311,6 +324,7 @@ int main(void)
         FIXTURE_TEST(test_small_batch_waits),
         FIXTURE_TEST(test_patient_commands_share_an_entry),
         FIXTURE_TEST(test_large_or_other_command_ends_the_wait),
+        FIXTURE_TEST(test_other_command_does_not_wait_after_a_patient_one),
         FIXTURE_TEST(test_batch_goes_after_the_answers),
         FIXTURE_TEST(test_largest_command_fits_any_batch),
         FIXTURE_TEST(test_log_stays_near_the_store),
