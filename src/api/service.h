@@ -76,6 +76,9 @@ void service_turn(struct service *service);
 /* Makes /readyz fail, because this node is shutting down. Everything else goes on. */
 void service_begin_shutdown(struct service *service);
 
+/* Call it for each command with an idempotency key that is applied while this node leads. */
+void service_key_applied(struct service *service);
+
 /* Call it once a second, with the time at which the API's certificate expires. */
 void service_every_second(struct service *service, uint64_t certificate_expires_s);
 /* Fills this node's status report for the other members. */

@@ -42,7 +42,7 @@ struct service {
         uint64_t ended_ms; /* When the last search has ended. */
     } backlogs;
     struct {       /* service_keys.c */
-        bool used; /* A message with a key was proposed since the keys were counted. */
+        bool used; /* A command with a key was applied since the keys were counted. */
         bool reading;
         uint64_t warned_ms;
     } keys;

@@ -16,6 +16,7 @@ static bool take_count(struct service_read *read)
     struct service *service = read->service;
     uint64_t most = proposer_keys_max(service->parts.proposer);
     service->keys.reading = false;
+    service->keys.used |= read->result.code != 0;
     if (read->result.code != 0 || read->id * 100 < most * WARN_PERCENT)
         return true;
     notices_keys_low(service->parts.notices, service->parts.node_id, read->now_ms);
@@ -25,6 +26,11 @@ static bool take_count(struct service_read *read)
     LOG_WARN("node", "few idempotency keys are left: raise --max-idempotency-keys",
              FIELD_U64("keys", read->id), FIELD_U64("limit", most));
     return true;
+}
+
+void service_key_applied(struct service *service)
+{
+    service->keys.used = true;
 }
 
 void service_watch_keys(struct service *service)

@@ -78,7 +78,6 @@ static void propose(struct service *service, uint32_t topic_id,
     uint64_t now_ms = clock_wall_ms();
     leadership_release_due(service->parts.leadership, topic_id, now_ms);
     struct encoder *out = proposer_begin(service->parts.proposer);
-    service->keys.used |= publish->idempotency != NULL;
     size_t begun = command_messages_begin_once(out, now_ms, publish->idempotency, publish->count);
     for (uint32_t i = 0; i < publish->count; i++) {
         struct message message = message_of(publish, i);

@@ -83,6 +83,7 @@ bool applied_next(struct slice *entry, const struct command_result *result, stru
     ret_applied->type = command.type;
     ret_applied->time_ms = command.time_ms;
     ret_applied->held = (command.flags & COMMAND_HELD) != 0;
+    ret_applied->keyed = (command.flags & COMMAND_KEYED) != 0;
     ret_applied->who = command.author.who;
     ret_applied->result = result;
     if (command.type == COMMAND_MESSAGES)

@@ -17,6 +17,7 @@ struct applied {
     enum command_type type;
     uint64_t time_ms; /* The proposer's wall clock. */
     bool held;        /* COMMAND_HELD */
+    bool keyed;       /* COMMAND_KEYED */
     struct slice who; /* Name of the author; empty if not signed. */
     const struct command_result *result;
     /* By type; only set if the result's code is 0. */

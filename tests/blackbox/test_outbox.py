@@ -6,9 +6,12 @@ import os
 import shutil
 import socket
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster import standing_still
 from google import PubSub
 from node import PATIENCE, ROOT, Node, run_program, wait_until
 from proxy import losing_answers
@@ -117,6 +120,21 @@ def test_the_leaders_limit_of_keys_holds_for_all_and_warns(new_cluster):
     assert "--max-idempotency-keys" in refused[0]["detail"]
     cluster.wait_agreement()
     assert len(stored(leader, "orders")) == 40 - len(refused) < 30
+
+
+def test_keys_that_take_long_to_commit_are_counted_for_the_warning(new_cluster):
+    cluster = new_cluster("--max-idempotency-keys=10", "--election-timeout-ms=4000")
+    leader = cluster.wait_leader()
+    metric = b"\npostoffice_idempotency_keys_limit 10\n"
+    wait_until(lambda: metric in leader.get("/metrics").body, "the setting holds")
+    leader.topic()
+    first, second = cluster.others(leader)
+    with ThreadPoolExecutor() as pool:
+        with standing_still(first), standing_still(second):
+            sent = pool.submit(batch, leader, rows("orders", *range(8)))
+            time.sleep(1.5)  # The leader looks at its keys once a second.
+        assert all("error" not in each for each in sent.result())
+    wait_until(lambda: "few idempotency keys are left" in leader.log(), "there is a warning")
 
 
 # ---- Several nodes ----
