@@ -18,7 +18,8 @@ def _serve(client, node, path):
     with client, socket.create_connection((node.host, node.port)) as server:
         first = client.recv(65536)
         if path in first.split(b"\r\n")[0]:
-            client.recv(1)  # Until it gives up.
+            with contextlib.suppress(ConnectionResetError):
+                client.recv(1)  # Until it gives up.
             return
         server.sendall(first)
         back = threading.Thread(target=pour, args=(server, client), daemon=True)
