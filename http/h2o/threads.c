@@ -1,8 +1,10 @@
 #include "http/h2o/threads.h"
 
+#include "base/logger.h"
 #include "http/h2o/tls.h"
 #include "http/h2o/worker.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -103,6 +105,16 @@ static void on_arrived(void *context)
         finish(threads);
 }
 
+/* The system is out of threads or descriptors. */
+static void check_start(int number)
+{
+    if (number == 0)
+        return;
+    LOG_ERROR("http", "cannot start an HTTP thread", FIELD_TEXT("error", strerror(number)));
+    logger_flush();
+    _exit(1);
+}
+
 struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options *options,
                                   const struct threads_events *events)
 {
@@ -113,8 +125,7 @@ struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options 
     common->options = *options;
     common->running = options->count;
     queue_init(&common->arrivals);
-    if (wakeup_open(loop, &common->arrived, on_arrived, threads) != 0)
-        abort();
+    check_start(-wakeup_open(loop, &common->arrived, on_arrived, threads));
     uv_idle_init(loop, &threads->idle);
     uv_check_init(loop, &threads->check);
     threads->idle.data = threads->check.data = threads;
@@ -128,8 +139,8 @@ struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options 
         queue_init(&worker->accepted);
         queue_init(&worker->answers);
         worker->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-        if (worker->wake_fd < 0 || pthread_create(&worker->thread, NULL, worker_run, worker) != 0)
-            abort();
+        check_start(worker->wake_fd < 0 ? errno : 0);
+        check_start(pthread_create(&worker->thread, NULL, worker_run, worker));
     }
     return threads;
 }

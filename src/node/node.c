@@ -84,20 +84,30 @@ static void start_workers(struct node *node)
     uv_queue_work(&node->loop, &first, do_nothing, NULL);
 }
 
-static void raise_descriptor_limit(void)
+/* The minimum is checked here because libuv and h2o abort if a loop gets no descriptor. */
+static int raise_descriptor_limit(const struct settings *settings, struct error *error)
 {
+    enum { OF_NODE = 40, OF_HTTP_THREAD = 6, DEFAULT_THREADS_MAX = 4 };
+    unsigned threads = settings->http_threads == 0 ? DEFAULT_THREADS_MAX : settings->http_threads;
+    unsigned least = OF_NODE + OF_HTTP_THREAD * threads;
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-        return;
+        return 0;
     limit.rlim_cur = limit.rlim_max;
     setrlimit(RLIMIT_NOFILE, &limit);
+    if (limit.rlim_max >= least)
+        return 0;
+    return error_set(error, ERR_INVALID,
+                     "the limit of open files is %u: raise it to at least %u (ulimit -n)",
+                     (unsigned)limit.rlim_max, least);
 }
 
-static void init_handles(struct node *node)
+static int init_handles(struct node *node, struct error *error)
 {
     start_workers(node);
-    if (wakeup_open(&node->loop, &node->applied, node_on_applied, node) != 0)
-        abort();
+    int rc = wakeup_open(&node->loop, &node->applied, node_on_applied, node);
+    if (rc != 0)
+        return error_system(error, -rc, "cannot open an eventfd");
     uv_prepare_init(&node->loop, &node->turn);
     uv_timer_init(&node->loop, &node->gathering);
     uv_timer_init(&node->loop, &node->second);
@@ -110,6 +120,7 @@ static void init_handles(struct node *node)
         uv_signal_start(&node->signals[i], on_signal, process_signals[i]);
     }
     uv_prepare_start(&node->turn, on_turn);
+    return 0;
 }
 
 static void on_map_fault(void *context, const struct error *fault)
@@ -161,9 +172,6 @@ static int check_definitions(const struct node *node, struct error *error)
 /* Frees nothing on failure: the process ends soon after. */
 static int start(struct node *node, struct error *error)
 {
-    /* First, because without handlers even SIGHUP would end the process. Signals during the start
-     * stay pending until the loop runs, also if the start ends in a restart. */
-    init_handles(node);
     node_watch_files(node);
     int rc = settings_check_paths(node->settings, error);
     if (rc == 0)
@@ -206,10 +214,18 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     static struct node the_node;
     struct node *node = &the_node;
     node->settings = settings;
+    *ret_again = false;
     signal(SIGPIPE, SIG_IGN);
-    raise_descriptor_limit();
+    int rc = raise_descriptor_limit(settings, error);
+    if (rc != 0)
+        return rc;
     uv_loop_init(&node->loop);
-    int rc = start(node, error);
+    /* First, because without handlers even SIGHUP would end the process. Signals during the start
+     * stay pending until the loop runs, also if the start ends in a restart. */
+    rc = init_handles(node, error);
+    if (rc != 0)
+        return rc;
+    rc = start(node, error);
     *ret_again = rc != 0 && (node->again || node_give_up_state(node, error));
     if (rc != 0 && !*ret_again)
         node_undo_first_start(node);

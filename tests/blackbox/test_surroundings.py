@@ -1,5 +1,6 @@
 """What a node finds on its machine: limits, and other versions of libraries."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -18,6 +19,18 @@ def test_little_address_space(new_node):
     refused.start(wait=False)
     assert refused.wait_exit() == 1
     assert "--max-store-bytes" in refused.log()
+
+
+@pytest.mark.parametrize("threads", [1, 16])
+def test_too_few_descriptors_are_refused_and_the_least_that_is_named_serve(new_node, threads):
+    flag = f"--http-threads={threads}"
+    refused = new_node(flag, prefix=["prlimit", "--nofile=30"], start=False)
+    refused.start(wait=False)
+    assert refused.wait_exit() == 1
+    least = re.search(r"open files is 30: raise it to at least (\d+)", refused.log())[1]
+    node = new_node(flag, prefix=["prlimit", f"--nofile={least}"])
+    node.topic()
+    node.publish(1)
 
 
 def test_no_other_libraft_is_loaded(node):
