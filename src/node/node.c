@@ -4,6 +4,7 @@
 #include "base/logger.h"
 #include "base/notify.h"
 #include "base/thread.h"
+#include "descriptors.h"
 #include "map_fault.h"
 #include "node_internal.h"
 #include "target_policy.h"
@@ -11,7 +12,6 @@
 
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 /* Some tools signal a process and then its group. So only a second signal that comes later than
@@ -82,24 +82,6 @@ static void start_workers(struct node *node)
     static uv_work_t first;
     thread_leave_signals();
     uv_queue_work(&node->loop, &first, do_nothing, NULL);
-}
-
-/* The minimum is checked here because libuv and h2o abort if a loop gets no descriptor. */
-static int raise_descriptor_limit(const struct settings *settings, struct error *error)
-{
-    enum { OF_NODE = 40, OF_HTTP_THREAD = 6, DEFAULT_THREADS_MAX = 4 };
-    unsigned threads = settings->http_threads == 0 ? DEFAULT_THREADS_MAX : settings->http_threads;
-    unsigned least = OF_NODE + OF_HTTP_THREAD * threads;
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-        return 0;
-    limit.rlim_cur = limit.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &limit);
-    if (limit.rlim_max >= least)
-        return 0;
-    return error_set(error, ERR_INVALID,
-                     "the limit of open files is %u: raise it to at least %u (ulimit -n)",
-                     (unsigned)limit.rlim_max, least);
 }
 
 static int init_handles(struct node *node, struct error *error)
@@ -216,7 +198,7 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     node->settings = settings;
     *ret_again = false;
     signal(SIGPIPE, SIG_IGN);
-    int rc = raise_descriptor_limit(settings, error);
+    int rc = descriptors_raise_limit(settings->http_threads, error);
     if (rc != 0)
         return rc;
     uv_loop_init(&node->loop);

@@ -1,4 +1,5 @@
 /* Creates the parts of a node and connects them. */
+#include "descriptors.h"
 #include "node_internal.h"
 #include "process_restart.h"
 
@@ -15,7 +16,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 enum {
@@ -24,24 +24,11 @@ enum {
      * a tenth of a core. */
     SEARCH_THREADS = 2,
     SEARCH_NICENESS = 10,
-    /* File descriptors for everything but targets and clients. */
-    DESCRIPTORS_RESERVED = 128,
     SENDS_MAX = 8192,
     SECOND_MS = 1000,
     /* A member is reported as missing after so many election timeouts; a restart takes fewer. */
     MISSING_TIMEOUTS = 30,
 };
-
-/* Clients and targets each get half of the file descriptors, and at most `most`. */
-static uint32_t share_of_descriptors(uint32_t most)
-{
-    struct rlimit limit = {.rlim_cur = 1024};
-    getrlimit(RLIMIT_NOFILE, &limit);
-    rlim_t half = limit.rlim_cur > 2 * DESCRIPTORS_RESERVED
-                      ? (limit.rlim_cur - DESCRIPTORS_RESERVED) / 2
-                      : DESCRIPTORS_RESERVED / 2;
-    return half < most ? (uint32_t)half : most;
-}
 
 /* Without it, nobody knows since when the leader has led until it changes. */
 static void load_leader(struct node *node, struct view *view)
@@ -173,7 +160,7 @@ int node_open_http(struct node *node, struct error *error)
         .body_bytes_max = settings->max_body_bytes,
         .message_bytes_max = settings->max_message_bytes,
         .bulk_messages_max = settings->max_bulk_messages,
-        .connections_max = share_of_descriptors(BOUND_HTTP_CONNECTIONS),
+        .connections_max = descriptors_share(node->settings->http_threads, BOUND_HTTP_CONNECTIONS),
         .threads = settings->http_threads,
         .http2 = !settings->no_http2,
         .tls_certificate_file = settings->tls_certificate,
@@ -287,7 +274,7 @@ static const char *pubsub_project(const struct settings *settings)
 static void make_delivery(struct node *node, struct watermarks watermarks)
 {
     const struct settings *settings = node->settings;
-    uint32_t sends_max = share_of_descriptors(SENDS_MAX);
+    uint32_t sends_max = descriptors_share(node->settings->http_threads, SENDS_MAX);
     node->resolver = resolver_new(&node->loop);
     node->ca_store = ca_store_new(settings->target_ca);
     const struct http_target_parts target = {

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from node import Node
 
 GIB = 1 << 30
 
@@ -22,15 +23,23 @@ def test_little_address_space(new_node):
 
 
 @pytest.mark.parametrize("threads", [1, 16])
-def test_too_few_descriptors_are_refused_and_the_least_that_is_named_serve(new_node, threads):
+def test_a_cluster_serves_with_the_descriptors_that_a_refusal_asks_for(
+    new_node, new_cluster, threads
+):
     flag = f"--http-threads={threads}"
     refused = new_node(flag, prefix=["prlimit", "--nofile=30"], start=False)
     refused.start(wait=False)
     assert refused.wait_exit() == 1
-    least = re.search(r"open files is 30: raise it to at least (\d+)", refused.log())[1]
-    node = new_node(flag, prefix=["prlimit", f"--nofile={least}"])
-    node.topic()
-    node.publish(1)
+    least = int(re.search(r"open files is 30: raise it to at least (\d+)", refused.log())[1])
+    limited = ["prlimit", f"--nofile={least}"]
+    cluster = new_cluster(flag, make=lambda _, *flags: Node(*flags, prefix=limited))
+    leader = cluster.wait_leader()
+    leader.topic()
+    leader.publish(1)
+    cluster.wait_agreement()
+    for node in cluster.nodes:
+        spare = least - len(list(Path(f"/proc/{node.process.pid}/fd").iterdir()))
+        assert spare > 32
 
 
 def test_no_other_libraft_is_loaded(node):
