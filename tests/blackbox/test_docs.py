@@ -48,6 +48,7 @@ def node(machine):
     machine.start("postoffice serve")
     machine.start("postoffice listen")
     wait_ready(machine)
+    machine.run("until curl -s -o /dev/null 127.0.0.1:8000; do sleep 0.1; done")
     machine.run(
         "postoffice topic create orders;"
         "postoffice publisher create --topic orders --target http://127.0.0.1:8000/"
@@ -323,6 +324,7 @@ def test_pubsub(machine):
     _, emulated = machine.start("python3 emulator.py")
     machine.start(serve)
     wait_ready(machine)
+    machine.run("until curl -s -o /dev/null 127.0.0.1:8085; do sleep 0.1; done")
     machine.run("\n".join(rest))
     wait_until(lambda: "topics/orders-out:publish" in emulated(), "it is published")
 
