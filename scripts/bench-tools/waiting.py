@@ -2,6 +2,7 @@
 that are dead."""
 
 import statistics
+import sys
 import time
 
 from backlog import add_publisher, add_topic, fill
@@ -10,22 +11,25 @@ from publish import CONNECTIONS_MOST, run_wrk
 
 PAUSED = 1000
 ROUNDS = 4
+# A node keeps disk space free for each waiting delivery: longer turns would need 100 GB.
+TURN_SECONDS = 1
 DEAD = 10
 WAITING = 1_000_000
 IDLE = 400_000
 WATCHED_SECONDS = 30
 
 
-def cost(cluster, topic, seconds):
+def cost(cluster, topic):
     """CPU microseconds a message, over all nodes."""
     messages = cluster.metric("postoffice_messages_published_total")
     cpu = cluster.cpu_seconds()
-    run_wrk(cluster, CONNECTIONS_MOST, seconds, topic=topic)
+    if run_wrk(cluster, CONNECTIONS_MOST, TURN_SECONDS, topic=topic)["failed"]:
+        sys.exit("bench: messages were refused: this run needs about 20 GB of free disk space")
     messages = cluster.metric("postoffice_messages_published_total") - messages
     return (cluster.cpu_seconds() - cpu) / messages * 1e6
 
 
-def measure_paused(cluster, seconds):
+def measure_paused(cluster):
     """Two topics of one cluster take turns, so that a disk or a neighbour that
     slows one slows the other."""
     for topic, publishers in (("one", 1), ("thousand", PAUSED)):
@@ -36,7 +40,7 @@ def measure_paused(cluster, seconds):
     run_wrk(cluster, 16, 1)
     for _ in range(ROUNDS):
         for topic, found in costs.items():
-            found.append(cost(cluster, topic, seconds))
+            found.append(cost(cluster, topic))
     one, thousand = (statistics.median(found) for found in costs.values())
     print(
         f"\npublishing to a topic with one paused publisher {one:.1f} µs CPU a message, "
@@ -75,7 +79,7 @@ def measure_dead(cluster):
 
 def bench(arguments):
     print(f"\nwhat waits, on {MEMBERS} nodes")
-    for measure in (lambda cluster: measure_paused(cluster, arguments.seconds), measure_dead):
+    for measure in (measure_paused, measure_dead):
         cluster = Cluster(arguments.binary, arguments.data_dir, arguments.flags)
         try:
             measure(cluster)
