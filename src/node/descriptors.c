@@ -3,7 +3,7 @@
 #include <sys/resource.h>
 
 enum {
-    RESERVED = 128, /* For files, members, and the default number of HTTP threads. */
+    RESERVED = 128, /* For files, members, and the first HTTP threads. */
     RESERVED_THREADS = 4,
     PER_HTTP_THREAD = 6,
     SHARE_MIN = 8,

@@ -51,8 +51,11 @@ async function freePorts(count) {
     return ports
 }
 
+/** Longer than a page rests after slow answers, which a busy machine gives. */
+export const defaultPatienceMs = 60_000
+
 /** Asks until it is so, or fails after a while with what was last seen. */
-export async function until(what, condition, patienceMs = 30_000) {
+export async function until(what, condition, patienceMs = defaultPatienceMs) {
     const end = Date.now() + patienceMs
     let last
     while (Date.now() < end) {

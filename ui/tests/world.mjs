@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
 import { launch } from './browser.mjs'
-import { Cluster, Receiver, until } from './cluster.mjs'
+import { Cluster, defaultPatienceMs, Receiver, until } from './cluster.mjs'
 import { fill } from './demo.mjs'
 
 const endings = []
@@ -86,6 +86,7 @@ export async function open(t, node, address, { token, expected = [], scripts = [
     const context = await (
         await browser()
     ).newContext({ baseURL: node, viewport: { width: 1280, height: 900 }, ...options })
+    context.setDefaultTimeout(defaultPatienceMs)
     const page = await context.newPage()
     const troubles = []
     t.after(async () => {

@@ -4,8 +4,8 @@
  *     useResource('api/publishers', { topic: 'orders' }, { on: ['publisher'] })
  *
  * An open page must not load what it looks after: the next question waits for
- * fifty times as long as the last answer took, and for two seconds at least. After
- * an event it waits for two seconds at most. */
+ * fifty times as long as the fastest of the last three answers took, and for two
+ * seconds at least. After an event it waits for two seconds at most. */
 import { signal, type Signal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { onEvent, type EventName } from '../api/events.ts'
@@ -47,6 +47,8 @@ export class Resource<T> {
     private restsUntil = 0
     private forget: ReturnType<typeof setTimeout> | undefined
     private failures = 0
+    /** How long the last answers took. */
+    private tookMs = [0, 0, 0]
 
     constructor(
         private readonly path: string,
@@ -123,8 +125,10 @@ export class Resource<T> {
             this.problem.value = asProblem(thrown)
         }
         const ended = performance.now()
-        this.restsUntil = ended + Math.min(pollMs, this.rest(ended - began))
-        this.plan(ended - began)
+        this.tookMs = [...this.tookMs.slice(1), ended - began]
+        const restMs = this.rest()
+        this.restsUntil = ended + Math.min(pollMs, restMs)
+        this.plan(restMs)
     }
 
     private whole(): Query {
@@ -132,23 +136,23 @@ export class Resource<T> {
         return local ? { ...this.query, consistency: 'local' } : this.query
     }
 
-    private plan(tookMs: number): void {
+    private plan(restMs: number): void {
         const polls = [...this.watchers].filter((one) => one.poll === true)
         if (this.failures > 0) {
             if (this.problem.value?.lasts === true) return
             this.later(Math.min(10_000, 1000 * 2 ** (this.failures - 1)))
         } else if (polls.length > 0) {
             const everyMs = Math.min(...polls.map((one) => one.everyMs ?? pollMs))
-            this.later(Math.max(everyMs, this.rest(tookMs)))
+            this.later(Math.max(everyMs, restMs))
         } else if (stream.value !== 'live') {
-            this.later(Math.max(pollWithoutEventsMs, this.rest(tookMs)))
+            this.later(Math.max(pollWithoutEventsMs, restMs))
         }
     }
 
-    /** How long to leave the node alone. One slow answer does not make the page
+    /** How long to leave the node alone. A hiccup does not make the page
      * blind: least of all for how the node itself is, which costs it nothing. */
-    private rest(tookMs: number): number {
-        return Math.min(this.anyNode ? 4000 : 30_000, 50 * tookMs)
+    private rest(): number {
+        return Math.min(this.anyNode ? 4000 : 30_000, 50 * Math.min(...this.tookMs))
     }
 
     /** Asks anew after this time, if that is not planned for earlier. */

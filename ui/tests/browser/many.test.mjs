@@ -23,7 +23,7 @@ async function dead(name, count) {
     )
     // What gets through in between keeps the circuit closed.
     await publish(cluster, name, Array.from({ length: 2 * count }, (_, i) => (i % 2 === 0 ? 'bad' : 'good')))
-    await until('all are dead', async () => (await state()).dead === count, 60_000)
+    await until('all are dead', async () => (await state()).dead === count)
     receiver.answer(`/${name}`, 200)
     return { cluster, receiver, id, state }
 }

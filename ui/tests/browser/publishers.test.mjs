@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import test from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../cluster.mjs'
 import { press, says, settled, visit, world } from '../world.mjs'
 
@@ -170,6 +171,33 @@ test('a page that was opened from the settings follows what happens', async (t) 
     await press(page, 'Cancel', 'link')
     await says(page, '0 in all')
     await cluster.api('POST', '/api/messages', { topic: 'follows', payload: 1, attributes: {} })
+    await says(page, '1 in all')
+})
+
+test('one slow answer does not keep a page from following', async (t) => {
+    const { cluster, receiver } = await world()
+    await cluster.api('POST', '/api/topics', { name: 'hiccup', origin_host: 'shop.example.com' })
+    const { id } = await cluster.api('POST', '/api/publishers', {
+        topic: 'hiccup',
+        type: 'http',
+        target: `${receiver.url}/hiccup`,
+        active: true,
+    })
+    // No event makes it ask, and a long rest never ends.
+    const patient = `window.EventSource = class extends EventTarget { close() {} }
+    const later = window.setTimeout
+    window.setTimeout = (work, ms) => (ms > 20_000 ? 0 : later(work, ms))`
+    const page = await visit(t, 'topics', { as: 'read', scripts: [patient] })
+    const address = `/api/publishers/${id}`
+    const slowly = async (route) => {
+        const response = await route.fetch()
+        await cluster.api('POST', '/api/messages', { topic: 'hiccup', payload: 1, attributes: {} })
+        await until('it is delivered', async () => (await cluster.api('GET', address)).delivered === 1)
+        await sleep(1000)
+        await route.fulfill({ response })
+    }
+    await page.route(`**${address}`, slowly, { times: 1 })
+    await page.goto(`publishers/${id}`)
     await says(page, '1 in all')
 })
 
