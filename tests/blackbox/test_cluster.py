@@ -4,6 +4,7 @@ Every test publishes through all nodes while something happens to one or all
 of them, and lets history.py judge what came of it.
 """
 
+import itertools
 from pathlib import Path
 
 import pytest
@@ -111,18 +112,16 @@ def test_all_killed_at_once(cluster, name, new_receiver, seed):
     settle(cluster, receiver, writers, 2)
 
 
-def test_what_was_open_at_the_leader_goes_again_marked(cluster, name, new_receiver):
+def test_what_was_open_at_the_leader_goes_again_marked(patient, name, new_receiver):
     """Exactly the requests that nobody has seen the end of are in doubt."""
-    receiver = begin(cluster, name, new_receiver, hang)
-    leader = cluster.wait_leader()
+    # By their count: the next leader may send before kill() has returned.
+    first = itertools.chain([hang] * IN_FLIGHT, itertools.repeat(ok))
+    receiver = begin(patient, name, new_receiver, lambda request: next(first)(request))
+    leader = patient.wait_leader()
     ids = leader.publish_many(range(30), topic=name)
     open_ids = {request.message_id for request in receiver.wait_requests(IN_FLIGHT)}
     leader.kill()
-    receiver.behaviour = ok
-    receiver.release()
-    cluster.wait_leader(other_than=leader)
-    receiver.wait_requests(IN_FLIGHT + len(ids))
-    again = receiver.arrived()[IN_FLIGHT:]
+    again = receiver.wait_requests(IN_FLIGHT + len(ids))[IN_FLIGHT:]
     assert sorted(request.message_id for request in again) == ids
     assert {request.message_id for request in again if request.marked} == open_ids
     leader.start()
