@@ -73,13 +73,7 @@ def guard(centre):
 
 def listed(node, topic):
     """All messages of a topic, oldest first."""
-    found, cursor = [], ""
-    while cursor is not None:
-        page = node.get(f"/api/messages?topic={topic}&order=oldest&limit=1000{cursor}", quiet=True)
-        assert page.status == 200, page
-        found += page.json()["data"]
-        cursor = page.json()["next_cursor"] and f"&cursor={page.json()['next_cursor']}"
-    return found
+    return node.messages(f"topic={topic}&order=oldest")
 
 
 def stored(node, topic):

@@ -339,6 +339,17 @@ class Node:
         assert answer.status == 200, answer
         return answer.json()["data"]
 
+    def messages(self, query=""):
+        """All that a search finds. One page may not have them: it ends when its time is up."""
+        found, cursor = [], ""
+        while cursor is not None:
+            page = self.get(f"/api/messages?limit=1000&{query}{cursor}", quiet=True)
+            assert page.status == 200, page
+            page = page.json()
+            found += page["data"]
+            cursor = page["next_cursor"] and f"&cursor={page['next_cursor']}"
+        return found
+
     def publisher_state(self, identity):
         answer = self.get(f"/api/publishers/{identity}")
         assert answer.status == 200, answer

@@ -62,7 +62,7 @@ def tell(node):
         answer = node.get(f"/api/{path}?limit=1000")
         assert answer.status == 200, answer
         told[path] = without_fleeting(answer.json()["data"])
-    found = node.get("/api/messages?limit=1000").json()["data"]
+    found = node.messages()
     told["messages"] = [without_fleeting(node.message(each["id"])) for each in found]
     return told
 

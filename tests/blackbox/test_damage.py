@@ -60,9 +60,7 @@ def keep_for(node, seconds, topic="orders"):
 
 
 def listed(node, query=""):
-    answer = node.get(f"/api/messages?limit=1000&{query}")
-    assert answer.status == 200, answer
-    return sorted(each["id"] for each in answer.json()["data"])
+    return sorted(each["id"] for each in node.messages(query))
 
 
 def make_dead_letter(node, new_receiver):

@@ -102,9 +102,7 @@ def test_filters(node, mixed):
 
 def test_search_by_error(node, mixed):
     def found(query):
-        answer = node.get(f"/api/messages?{query}")
-        assert answer.status == 200, answer
-        return [int(each["preview"]) for each in answer.json()["data"]]
+        return [int(each["preview"]) for each in node.messages(query)]
 
     assert found("status=422") == [22, 21]
     assert found("class=http_5xx") == [53, 52, 51]

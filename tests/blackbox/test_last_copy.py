@@ -27,8 +27,8 @@ def scramble(node, text):
 
 
 def payloads(node):
-    found = node.get("/api/messages?topic=orders&limit=500&consistency=local").json()
-    return {json.loads(message["preview"]) for message in found["data"]}
+    found = node.messages("topic=orders&consistency=local")
+    return {json.loads(message["preview"]) for message in found}
 
 
 def wait_payloads(node, wanted):

@@ -38,7 +38,7 @@ def rows(topic, *numbers):
 
 
 def stored(node, topic):
-    found = node.get(f"/api/messages?topic={topic}&order=oldest&limit=1000").json()["data"]
+    found = node.messages(f"topic={topic}&order=oldest")
     return [json.loads(each["preview"]) for each in found]
 
 

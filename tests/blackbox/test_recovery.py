@@ -51,7 +51,7 @@ def wait_told(node, words, topic="orders"):
 
 
 def payloads(node, topic="orders"):
-    found = node.get(f"/api/messages?topic={topic}&limit=1000").json()["data"]
+    found = node.messages(f"topic={topic}")
     return sorted(json.loads(each["preview"]) for each in found)
 
 
@@ -302,8 +302,7 @@ def test_an_answer_that_is_too_long_is_asked_for_in_parts(new_node, app):
     del app.kept[giant]
     ask_again(node)
     wait_until(lambda: not app.kept, "the host is empty")
-    found = node.get("/api/messages?topic=orders&limit=1000").json()["data"]
-    assert len(found) == 101
+    assert len(node.messages("topic=orders")) == 101
 
 
 def test_stuck_entries_do_not_hide_those_behind_them(node, app):
