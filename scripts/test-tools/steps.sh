@@ -73,7 +73,13 @@ same_traces() {
 # These tests wait more than they compute, so several run for each two processors.
 black_box() { # $1: the build's folder is build-$1, $2: how many, then arguments of pytest
     local sanitized=0 workers=$(($2 * (($(nproc) + 1) / 2)))
-    [[ "$1" != ?san ]] || sanitized=1
+    if [[ "$1" == ?san ]]; then
+        sanitized=1
+        # Each new node writes 128 MiB of log files. On a disk that doubles the time, and stalls the
+        # other nodes for seconds. The tests on release have the disk.
+        (($(df -BG --output=avail /dev/shm | tr -dc 0-9) < 4 * workers)) ||
+            local -x POSTOFFICE_TEST_DATA=${POSTOFFICE_TEST_DATA:-/dev/shm}
+    fi
     POSTOFFICE_BINARY=$PWD/build-$1/postoffice POSTOFFICE_SANITIZED=$sanitized \
         /usr/bin/python3 -m pytest -q -rfE -n "$((workers < 16 ? workers : 16))" --dist loadfile \
         -p no:cacheprovider --durations=5 --junitxml="$report.xml" "${@:3}"

@@ -23,6 +23,8 @@ ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("POSTOFFICE_BINARY", ROOT / "build" / "postoffice"))
 # Sanitizers change what memory and time mean; the few checks of those ask.
 SANITIZED = os.environ.get("POSTOFFICE_SANITIZED") == "1"
+# The folder for the data of nodes; None: that for temporary files.
+DATA = os.environ.get("POSTOFFICE_TEST_DATA")
 # Long enough for a loaded machine; a test that waits this long has failed.
 PATIENCE = 60.0
 SANITIZER_SIGNS = (
@@ -122,7 +124,7 @@ class Node:
         self.prefix = list(prefix)
         self._owned = None
         if directory is None:
-            self._owned = Path(tempfile.mkdtemp(prefix="postoffice-"))
+            self._owned = Path(tempfile.mkdtemp(prefix="postoffice-", dir=DATA))
             directory = self._owned / "data"
         self.directory = Path(directory)
         self.port = free_port()
