@@ -227,6 +227,10 @@ class Node:
     def log(self):
         return self.log_path.read_text(errors="replace")
 
+    def wait_log(self, text):
+        """A thread writes the log, so a line can come after the answer that it belongs to."""
+        wait_until(lambda: text in self.log(), f"the log says {text!r}")
+
     def story(self):
         """What a person needs after a failure; also once the log is gone."""
         if self._story is not None:
