@@ -82,6 +82,18 @@ class Cluster:
             "a leader takes messages",
         )
 
+    def make_leader(self, node):
+        """Asks again if a transfer fails, as it does while a disk stalls."""
+
+        def leads():
+            leader = self.wait_leader()
+            if leader is not node:
+                leader.post("/api/cluster/transfer", {"to": self.id_of(node)})
+            return leader is node
+
+        wait_until(leads, f"node {self.id_of(node)} leads")
+        return node
+
     def followers(self):
         leader = self.wait_leader()
         return self.others(leader)

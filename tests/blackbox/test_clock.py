@@ -45,13 +45,6 @@ def new_cluster():
         cluster.close()
 
 
-def lead(cluster, number):
-    node = cluster.nodes[number - 1]
-    if cluster.wait_leader() is not node:
-        node.post("/api/cluster/transfer", {"to": number})
-    return wait_until(lambda: cluster.leads(node) and node, "it leads")
-
-
 @pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_leader_with_a_wrong_clock_releases_nothing_early(receiver):
@@ -64,7 +57,7 @@ def test_a_leader_with_a_wrong_clock_releases_nothing_early(receiver):
 
 def check(cluster, receiver):
     wrong = cluster.nodes[0]
-    right = lead(cluster, 2)
+    right = cluster.make_leader(cluster.nodes[1])
     wait_until(lambda: "clock is far" in wrong.log(), "it says that it is wrong")
     assert "clock is far" not in right.log()
     right.topic()
@@ -73,11 +66,11 @@ def check(cluster, receiver):
     when = datetime.datetime.fromtimestamp(due, datetime.timezone.utc).isoformat()
     body = {"topic": "orders", "attributes": {}, "payload": "later", "schedule_at": when}
     assert right.post("/api/schedule_messages", body).status == 201
-    lead(cluster, 1)
+    cluster.make_leader(wrong)
     # What is not scheduled goes at once, whoever leads.
     wrong.publish("now")
     receiver.wait_requests(1)
-    lead(cluster, 2)
+    cluster.make_leader(right)
     receiver.wait_requests(2)
     now, later = receiver.requests
     assert [now.body, later.body] == [b'"now"', b'"later"']

@@ -18,7 +18,7 @@ IN_FLIGHT = 8
 
 
 def shared_by_all(request, *flags):
-    made = Cluster(*flags)
+    made = Cluster("--drain-seconds=30", *flags)  # A drain that runs out leaves marked duplicates.
     request.addfinalizer(lambda: [node.remove() for node in made.nodes])
     try:
         yield made.start()

@@ -5,7 +5,7 @@ import json
 import os
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import pytest
 
@@ -25,7 +25,7 @@ def message_body(payload, topic="orders"):
 def calm(request):
     """A cluster to which nothing happens, for the tests that only ask: each
     takes a topic of its own."""
-    made = Cluster()
+    made = Cluster("--election-timeout-ms=3000", "--heartbeat-ms=100")  # Nor does an election.
     request.addfinalizer(lambda: [node.remove() for node in made.nodes])
     yield made.start()
     made.close()
@@ -93,10 +93,10 @@ def test_a_transfer_whose_leader_ends(cluster, new_receiver):
     leader.publish(1)
     receiver.wait_requests(1)
     with ThreadPoolExecutor() as pool:
-        asked = pool.submit(leader.post, "/api/cluster/transfer", {})
-        time.sleep(0.3)
+        both = as_completed([pool.submit(leader.post, "/api/cluster/transfer", {}) for _ in "12"])
+        assert next(both).result().status == 429, "the other transfer is under way"
         leader.terminate()
-        answer = asked.result()
+        answer = next(both).result()
     assert answer.status == 504, answer
     assert leader.wait_exit() == 0
     cluster.wait_leader()

@@ -65,15 +65,6 @@ def takes_messages(node):
     return lambda: publish(node).status == 201
 
 
-def lead(cluster, node):
-    """This node is to lead."""
-    leader = cluster.wait_leader()
-    if leader is not node:
-        answer = leader.post("/api/cluster/transfer", {"to": cluster.id_of(node)})
-        assert answer.status == 200, answer
-        cluster.wait_leader(among=[node])
-
-
 @release_only
 def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     volumes, new_cluster, receiver
@@ -82,7 +73,7 @@ def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     lacks is let go, and it is rebuilt when it is back."""
     cluster = new_cluster(make=on_small_disks(volumes, 1))
     full, _, away = cluster.nodes
-    lead(cluster, full)
+    cluster.make_leader(full)
     full.topic(retention_seconds=1)
     full.publisher(receiver.url)
     away.kill()
@@ -105,13 +96,13 @@ def test_a_leader_without_room_gives_way(volumes, new_cluster, receiver):
     """Once, to a member that has room, and publishing goes on."""
     cluster = new_cluster(make=on_small_disks(volumes, 1))
     full = cluster.nodes[0]
-    lead(cluster, full)
+    cluster.make_leader(full)
     full.topic()
     full.publisher(receiver.url)
     ballast = Ballast(full).leave(free=100 * MIB)
     wait_until(lambda: publish(full).status == 507, "its disk is full")
     leader = cluster.wait_leader(among=cluster.others(full))
-    assert "transferring leadership to a member that has room" in full.log()
+    full.wait_log("transferring leadership to a member that has room")
     wait_until(takes_messages(full), "it forwards to the new leader")
     term = cluster.told_by(leader)["term"]
     ballast.remove()
@@ -126,7 +117,7 @@ def test_most_disks_are_full(volumes, new_cluster, receiver):
     waits is delivered."""
     cluster = new_cluster(make=on_small_disks(volumes, 1, 2))
     leader = cluster.nodes[2]
-    lead(cluster, leader)
+    cluster.make_leader(leader)
     leader.topic()
     receiver.down()
     publisher = leader.publisher(receiver.url)
@@ -150,7 +141,7 @@ def test_most_disks_are_full(volumes, new_cluster, receiver):
 def test_a_damaged_member_stays_until_it_has_space_for_a_copy(volumes, new_cluster):
     cluster = new_cluster(make=on_small_disks(volumes, 3))
     leader, damaged = cluster.nodes[0], cluster.nodes[2]
-    lead(cluster, leader)
+    cluster.make_leader(leader)
     leader.topic()
     identity = leader.publish(NEEDLE)["id"]
     for _ in range(8):

@@ -30,7 +30,7 @@ def test_rises_by_itself(node):
 def test_is_held_and_released(new_cluster):
     """An absent member counts: nobody knows what it runs when it comes back."""
     cluster = new_cluster()
-    leader = cluster.leader()
+    leader = cluster.wait_leader()
     assert leader.get("/api/cluster").json()["data"]["level"] in (1, KNOWN)
     wait_level(leader)
     done = run_program("cluster", "hold-level", f"--url={leader.url}")

@@ -124,7 +124,7 @@ def test_idempotency_keys_are_counted(node):
 
 
 def test_members_are_told(cluster):
-    leader = cluster.leader()
+    leader = cluster.wait_leader()
     away = cluster.followers()[0]
     for node in cluster.nodes:
         text = scrape(node)

@@ -122,8 +122,26 @@ def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, aut
     assert leader.post(f"/api/publishers/{shop}/resume").status == 200
     leader.kill()
     wait_notice(receiver, "publisher.resumed", publisher=shop)
-    wait_notice(receiver, "member.missing", node=cluster.id_of(leader))
-    leader.start()
-    wait_notice(receiver, "member.back", node=cluster.id_of(leader))
+
+    def told(kind):
+        wanted = {"type": kind, "node": cluster.id_of(leader)}.items()
+        return sum(wanted <= each.items() for each in notices(receiver))
+
+    def term():
+        return cluster.told_by(cluster.wait_leader())["term"]
+
+    def comes_back(missed):
+        """Only the leader that has missed it tells of its return."""
+        wait_until(lambda: told("member.missing") > missed, "it is missed")
+        before = term()
+        leader.start()
+        wait_until(lambda: told("member.back") or term() != before, "it is back")
+
+    comes_back(0)
+    if not told("member.back"):  # An election has come between.
+        missed = told("member.missing")
+        leader.kill()
+        comes_back(missed)
+    assert told("member.back")
     kinds = [each["type"] for each in notices(receiver) if each["type"].startswith("publisher.")]
     assert kinds == ["publisher.paused", "publisher.resumed"]

@@ -344,19 +344,13 @@ def test_a_new_leader_goes_on(new_cluster, app):
     cluster = new_cluster()
     leader = cluster.wait_leader()
     level_reached(leader)
-    slow = {"on": True}
-    app.refusal = lambda request: (
-        Reply(204, after_seconds=30) if slow["on"] and request.method == "DELETE" else None
-    )
+    held = [Reply(hang=True)]  # The first alone: the next leader may ask before kill() returns.
+    app.refusal = lambda request: held.pop() if held and request.method == "DELETE" else None
     for n in range(50):
         app.keep("orders", n)
     recovered_topic(leader, app)
-    wait_until(
-        lambda: any(each.method == "DELETE" for each in app.arrived()),
-        "the first one is published",
-    )
+    wait_until(lambda: not held, "the first one is published")
     leader.kill()
-    slow["on"] = False
     other = cluster.wait_leader(other_than=leader)
     wait_until(lambda: not app.kept, "the host is empty", 60)
     assert payloads(other) == list(range(50))

@@ -217,7 +217,7 @@ def test_other_members_join(node, request, file):
     restore(file, cluster.nodes[0])
     cluster.start()
     try:
-        new = cluster.leader().publish("new")
+        new = cluster.wait_leader().publish("new")
         for each in cluster.nodes:
             assert each.message(old["public_id"])["payload"] == "old"
             assert each.message(new["public_id"])["payload"] == "new"

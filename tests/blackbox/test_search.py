@@ -247,7 +247,7 @@ def test_any_node_finds_what_was_acknowledged(request, receiver):
         known = filters(publisher, messages)
         for node, (query, predicate) in zip(itertools.cycle(cluster.nodes), known.items()):
             expect_found(node, messages, [query], [predicate])
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         leader.kill()
         cluster.wait_leader(other_than=leader)
         leader.start()

@@ -71,7 +71,7 @@ def cluster(tmp_path_factory):
     made.start()
     try:
         boss = {"name": "boss", "role": "admin"}
-        answer = made.leader().post("/api/tokens", boss)
+        answer = made.wait_leader().post("/api/tokens", boss)
         made.boss = answer.json()["data"]["token"]
         yield made
     finally:
@@ -266,7 +266,7 @@ def test_a_new_cluster_secret(new_cluster, tmp_path):
     secret, also = tmp_path / "secret", tmp_path / "secret.also"
     secret.write_text("the old secret of three")
     cluster = new_cluster(f"--cluster-secret-file={secret}")
-    token = cluster.leader().post("/api/tokens", {"name": "boss", "role": "admin"})
+    token = cluster.wait_leader().post("/api/tokens", {"name": "boss", "role": "admin"})
     token = token.json()["data"]["token"]
     for node in cluster.nodes:
         node.token = token
