@@ -518,7 +518,7 @@ def test_an_unread_answer_ends_only_its_stream(start, authority):
         assert client.ask("POST", "/api/messages", JSON, message(1)).status == 201
         time.sleep(0.2)
     client.sync()
-    assert "aborting an answer" in node.log()
+    node.wait_log("aborting an answer")
 
 
 @pytest.mark.parametrize(

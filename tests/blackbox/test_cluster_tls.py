@@ -163,7 +163,7 @@ def test_a_certificate_that_does_not_fit(secured, authority, foreign, name, what
     others = secured.others(node)
     for other in others:
         wait_until(lambda: words in other.log(), "another node says why it refuses it")
-    assert "other nodes will refuse this node's certificate" in node.log()
+    node.wait_log("other nodes will refuse this node's certificate")
     others[0].topic(name)
     publish = [other.publish(1, name) for other in others]
     assert len(publish) == 2
@@ -227,5 +227,6 @@ def test_prefer_goes_on_with_certificates_that_are_refused(new_cluster, authorit
     cluster = new_cluster(*flags)
     cluster.wait_leader().topic()
     publishes_through(cluster, "orders")
-    assert set(connections(cluster.nodes[0]).values()) == {"no"}
-    assert "elsewhere.example" in cluster.nodes[0].log()
+    found = wait_until(lambda: connections(cluster.nodes[0]), "the log tells of a connection")
+    assert set(found.values()) == {"no"}
+    cluster.nodes[0].wait_log("elsewhere.example")

@@ -145,7 +145,7 @@ def test_the_next_start_deletes_a_damaged_message(node, receiver, payload):
     wait_until(lambda: DAMAGED in node.log(), "it is told")
     assert node.stop() == 0
     node.start().wait_backlog(publisher)
-    assert "corrected=0 deleted=1" in node.log()
+    node.wait_log("corrected=0 deleted=1")
     assert (listed(node), node.publisher_state(publisher)["dead"]) == ([before, after], 1)
     assert node.get("/api/backup").status == 200
 

@@ -501,8 +501,8 @@ def test_a_target_moves(new_node, tmp_path, receiver):
     define(f"{receiver.url}/v2")
     wait_until(lambda: node.get("/api/publishers/2").status == 200, "a second one is made")
     wait_until(lambda: "keeps delivering beside a new one" in node.log(), "the log says so")
-    assert f"publisher 1: orders -> {receiver.url}" in node.log()
-    assert "also gets the 3 messages" in node.log()
+    node.wait_log(f"publisher 1: orders -> {receiver.url}")
+    node.wait_log("also gets the 3 messages")
 
 
 @pytest.mark.parametrize("had", ["publisher", "recovery"])

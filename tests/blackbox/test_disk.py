@@ -244,7 +244,7 @@ def test_flipped_bit_in_the_log_is_put_right(node):
     node.kill()
     damage(node.directory, "log")
     assert start_damaged(node) is None
-    assert "records of the log were damaged" in node.log()
+    node.wait_log("records of the log were damaged")
     assert node.get(f"/api/messages/{first}").json()["data"]["payload"] == MARKER
 
 

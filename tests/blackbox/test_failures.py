@@ -144,9 +144,10 @@ def stranger(tmp_path_factory):
     return Authority(tmp_path_factory.mktemp("stranger"))
 
 
-def log_lines(node, publisher):
-    return [line for line in node.log().splitlines()
-            if "deliveries fail" in line and re.search(rf"publisher={publisher}\b", line)]
+def log_lines(node, publisher, words="deliveries fail"):
+    """Waits for the first."""
+    pattern = rf"^.*{words}.*publisher={publisher}\b.*$"
+    return wait_until(lambda: re.findall(pattern, node.log(), re.M), f"the log says {words!r}")
 
 
 def wait_open(node, publisher):
@@ -312,7 +313,7 @@ def test_the_end_of_a_trouble_is_logged(trusting, name, new_receiver):
     trusting.wait_backlog(publisher)
     [line] = log_lines(trusting, publisher)
     assert "status=500" in line
-    assert re.search(rf"deliveries succeed again.*publisher={publisher}\b", trusting.log())
+    assert log_lines(trusting, publisher, "deliveries succeed again")
 
 
 def test_what_a_receiver_says_is_not_logged(trusting, name, request):
@@ -321,7 +322,7 @@ def test_what_a_receiver_says_is_not_logged(trusting, name, request):
     trusting.topic(name)
     publisher = trusting.publisher(receiver.url, name)["id"]
     trusting.publish(1, name)
-    wait_until(lambda: log_lines(trusting, publisher), "the failure is logged")
+    assert log_lines(trusting, publisher)
     assert "the-customers-secret" not in trusting.log()
 
 

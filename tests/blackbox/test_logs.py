@@ -98,7 +98,7 @@ def test_three_busy_nodes(new_cluster, receiver, tmp_path):
     node.get("/api/none", headers={"x-request-id": "nowhere", "authorization": BEARER})
     node.post("/api/publishers", {"bearer_token": BEARER, "secret": SECRET})
     tokens = use_tokens(cluster, node)
-    leader = cluster.leader()
+    leader = cluster.wait_leader()
     leader.terminate()
     assert leader.wait_exit() == 0
     cluster.wait_leader(among=cluster.others(leader))
@@ -131,8 +131,9 @@ def test_a_flood_is_counted(new_node):
     for _ in range(1000):
         node.get("/none", connection=connection, quiet=True)
     connection.close()
-    asked = [line for line in lines_of(node.log()) if line["message"] == "request"]
     metrics = node.get("/metrics").body.decode()
+    assert node.stop() == 0  # Now the log is written.
+    asked = [line for line in lines_of(node.log()) if line.get("path") == "/none"]
     silenced = int(re.search(r"^postoffice_log_silenced_total (\d+)$", metrics, re.M)[1])
     assert silenced > 0
     assert len(asked) + silenced == 1000

@@ -226,7 +226,7 @@ def test_damaged_files_are_replaced(cluster):
         assert node.stop() == 0
         damage(node.directory)
         node.start()
-        assert "this node's state is damaged" in node.log()
+        node.wait_log("this node's state is damaged")
         wait_until(lambda: len(voters(node)) == 3, "it votes again")
         cluster.wait_agreement()
     cluster.nodes[0].publish("still here")
@@ -397,7 +397,7 @@ def test_former_members_stop_when_they_meet_the_recovered_cluster(cluster):
     first.start()
     for node in former:
         wait_until(lambda: "removed" in reason_of(node, cluster.id_of(node)), "it stops")
-        assert "the cluster was recovered without this node" in node.log()
+        node.wait_log("the cluster was recovered without this node")
         assert node.get("/readyz/write").status == 503
     first.publish(1)
     back = first.post("/api/cluster/members", {"raft": f"{former[0].host}:{former[0].raft_port}"})

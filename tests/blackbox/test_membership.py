@@ -41,7 +41,7 @@ def test_a_copy_of_a_member_is_refused(new_cluster):
         assert own["state"] == "quarantined"
         assert "another one is this node" in own["state_reason"]
         assert copy.get("/readyz").status == 503
-        assert "copies of one data directory" in copy.log()
+        copy.wait_log("copies of one data directory")
         assert told_of(original, number)["state_reason"] is None
     finally:
         copy.close()

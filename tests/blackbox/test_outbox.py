@@ -112,7 +112,7 @@ def test_the_leaders_limit_of_keys_holds_for_all_and_warns(new_cluster):
     batch(leader, rows("orders", *range(limit * 8 // 10)))
     notices = "/api/messages?topic=postoffice.events&attr.type=idempotency_keys.low"
     wait_until(lambda: leader.get(notices).json()["data"], "there is a notice")
-    assert "few idempotency keys are left" in leader.log()
+    leader.wait_log("few idempotency keys are left")
     results = batch(cluster.others(leader)[0], rows("orders", *range(40)))
     refused = [each["error"] for each in results if "error" in each]
     assert results[0]["replayed"]

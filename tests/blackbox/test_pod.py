@@ -31,7 +31,7 @@ def test_a_member_starts_in_spite_of_wrong_definitions(new_cluster, tmp_path):
     file.write_text("{")
     assert member.stop() == 0
     member.start()
-    assert "starting without it" in member.log()
+    member.wait_log("starting without it")
 
 
 def test_a_removed_member_sends_clients_elsewhere(cluster):

@@ -316,4 +316,4 @@ def test_url_of_a_node_that_listens_everywhere(new_node):
 
 def test_stray_variable_is_named(new_node):
     node = new_node(prefix=["env", "POSTOFFICE_INITIAL_CLUSTERS=1=a:1"])
-    assert "POSTOFFICE_INITIAL_CLUSTERS" in node.log()
+    node.wait_log("POSTOFFICE_INITIAL_CLUSTERS")

@@ -110,7 +110,7 @@ def test_a_run_with_another_topic_in_its_key_is_not_skipped(node, receiver, bits
     damage(node, "log", 1, key_byte=3, bits=bits)
     node.publisher(receiver.url)
     receiver.wait_messages(range(1, 301))
-    assert REPAIRED in node.log()
+    node.wait_log(REPAIRED)
     assert set(receiver.counts().values()) == {1}
 
 
@@ -137,7 +137,7 @@ def test_a_page_of_messages_with_a_wrong_length_is_left_alone(node):
     wait_until(lambda: "state is damaged" in node.log(), "it is found")
     assert node.stop() == 0
     assert node.start().message(5)["payload"] == 4
-    assert "database msg has a damaged page" in node.log()
+    node.wait_log("database msg has a damaged page")
 
 
 def test_an_entry_that_met_damage_is_applied_after_the_repair(node, new_receiver):
@@ -206,7 +206,7 @@ def test_a_damaged_token_does_not_open_the_api(node, where):
     damage(node, "token", **where)
     node.start()
     assert node.get("/api/topics").status == 401
-    assert REPAIRED in node.log()
+    node.wait_log(REPAIRED)
     node.token = token
     assert node.get("/api/topics").status == (200 if where else 401)
 

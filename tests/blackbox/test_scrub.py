@@ -31,7 +31,7 @@ def test_a_node_alone_goes_on(node):
         lambda: metric(node, "postoffice_scrub_errors_total") == 1, "it is found"
     )
     wait_until(lambda: "this node's state is damaged" in node.log(), "it is told")
-    assert "database msg" in node.log()
+    node.wait_log("database msg")
     node.publish("another")
 
 
