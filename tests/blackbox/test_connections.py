@@ -10,6 +10,9 @@ from node import wait_until
 from receiver import hang
 from raw_receiver import RawReceiver, read_request
 
+# Without this header, a connection is closed after 1.5 s, and a commit can take as long.
+ANSWER = b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=30\r\ncontent-length: 0\r\n\r\n"
+
 
 class Scripted(RawReceiver):
     """Answers request by request: `script(connection, request)` gets the
@@ -30,7 +33,7 @@ class Scripted(RawReceiver):
                 action = self.script(number, count)
                 if action == "break":
                     return
-                connection.sendall(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")
+                connection.sendall(ANSWER)
                 if action == "answer-close":
                     return
 

@@ -7,7 +7,7 @@ import pytest
 
 from raw_receiver import RawReceiver, read_request
 
-ANSWER = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok"
+ANSWER = b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=30\r\ncontent-length: 2\r\n\r\nok"
 
 
 class Secure:

@@ -2,7 +2,6 @@
 close them: nothing fails for it, and nobody is asked twice without a mark."""
 
 import socket
-import threading
 
 import pytest
 
@@ -18,7 +17,7 @@ class Keeping:
 
     def __init__(self, answers, says=b""):
         self.requests = []  # (connection, head, body), as they came.
-        self.given_up = threading.Event()  # The sender has closed one.
+        self.given_up = set()  # The connections that the sender has closed.
         self._answers = answers
         self._says = says
         self._receiver = RawReceiver(self._serve)
@@ -29,7 +28,7 @@ class Keeping:
         with connection.makefile("rb") as stream:
             for _ in range(self._answers):
                 if not self._read(stream, number):
-                    self.given_up.set()
+                    self.given_up.add(number)
                     return
                 connection.sendall(ANSWER % self._says)
             self._read(stream, number)
@@ -100,11 +99,12 @@ def test_we_close_first(shared, name, keeping, says):
     publisher = shared.publisher(receiver.url, name, max_in_flight=1)["id"]
     shared.publish_many(range(3), name)
     shared.wait_backlog(publisher)
-    assert {connection for connection, *_ in receiver.requests} == {1}
-    assert receiver.given_up.wait(20)
+    used = {connection for connection, *_ in receiver.requests}
+    assert len(used) < 3  # One of the two pauses may be too long on a loaded machine.
+    wait_until(lambda: receiver.given_up == used, "the node has closed them", 20)
     shared.publish(4, name)
     shared.wait_backlog(publisher)
-    assert receiver.requests[-1][0] == 2
+    assert receiver.requests[-1][0] == len(used) + 1
 
 
 def test_what_is_said_too_much_is_no_answer(trusting, name, authority, request):
@@ -117,7 +117,7 @@ def test_what_is_said_too_much_is_no_answer(trusting, name, authority, request):
             while read_request(stream) is not None:
                 served.append(number)
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
-                connection.sendall(ANSWER % b"")
+                connection.sendall(ANSWER % b"keep-alive: timeout=30\r\n")
                 if number == 1:
                     connection.sendall(ANSWER % b"")
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)

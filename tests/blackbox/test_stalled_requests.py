@@ -16,7 +16,9 @@ from test_feature_level import wait_level
 
 OK = b"HTTP/1.1 204 OK\r\nkeep-alive: timeout=20\r\n\r\n"
 WAYS = ["direct", "proxy", "Pub/Sub"]
-PUBSUB_OK = b'HTTP/1.1 200 OK\r\ncontent-length: 20\r\n\r\n{"messageIds":["1"]}'
+PUBSUB_OK = (
+    b'HTTP/1.1 200 OK\r\nkeep-alive: timeout=20\r\ncontent-length: 20\r\n\r\n{"messageIds":["1"]}'
+)
 
 
 @pytest.fixture
@@ -69,13 +71,20 @@ def test_a_request_that_was_given_up_never_arrives(sending, way, end):
                     dark.append(connection.dup())
                     return
 
-    node, publisher = sending(way, serve, seconds_timeout=1 if end == "time-out" else 30)
+    node, publisher = sending(way, serve)
     node.publish(1)
     node.wait_backlog(publisher)
+    if end == "time-out":
+        change = {"seconds_timeout": 1}
+        assert node.request("PATCH", f"/api/publishers/{publisher}", change).status == 200
     with wait_until(lambda: dark, "the connection is kept")[0] as connection:
         darken(connection)
         node.publish(2)
-        wait_until(lambda: unsent_bytes(connection), "the request is stuck")
+        wait_until(
+            # It may have timed out already; then its mark shows that it was stuck.
+            lambda: unsent_bytes(connection) or node.message(2)["state"] == "delivered",
+            "the request is stuck",
+        )
         if end == "time-out":
             node.wait_backlog(publisher)
             [attempt] = node.message(2)["deliveries"][0]["history"]
@@ -167,6 +176,7 @@ def test_idle_connections_of_libcurl_give_their_descriptors_back(sending):
         with connection.makefile("rb") as stream:
             while read_request(stream) is not None:
                 time.sleep(0.1)
+                held.append(descriptors())
                 connection.sendall(b"HTTP/1.1 204 OK\r\n\r\n")
 
     node, publisher = sending("proxy", serve)
@@ -174,8 +184,8 @@ def test_idle_connections_of_libcurl_give_their_descriptors_back(sending):
     def descriptors():
         return len(os.listdir(f"/proc/{node.process.pid}/fd"))
 
-    before = descriptors()
+    before, held = descriptors(), []
     node.publish_many(range(40))
     node.wait_backlog(publisher)
-    assert descriptors() > before + 5
+    assert max(held) > before + 5
     wait_until(lambda: descriptors() <= before + 3, "they are closed", timeout=20)

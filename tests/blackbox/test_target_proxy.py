@@ -28,7 +28,7 @@ def keeps_open(connection, _number):
     """Answers each request and keeps the connection."""
     with connection.makefile("rb") as stream:
         while read_request(stream) is not None:
-            connection.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+            connection.sendall(b"HTTP/1.1 204 No Content\r\nkeep-alive: timeout=30\r\n\r\n")
 
 
 def last_error(node, publisher):
@@ -37,7 +37,8 @@ def last_error(node, publisher):
     )
 
 
-def test_http_target(new_node, proxy, receiver):
+def test_http_target(new_node, proxy, new_receiver):
+    receiver = new_receiver(lambda _: Reply(headers={"keep-alive": "timeout=30"}))
     node = new_node(f"--target-proxy={proxy.url}")
     node.topic()
     one = node.publisher(receiver.url)["id"]
@@ -315,14 +316,7 @@ def test_a_process_that_begins_anew_knows_the_password(new_cluster, receiver, re
     flip(damaged.directory / "store" / "data.mdb", b"find-this-payload")
     damaged.start()
     wait_until(lambda: "rebuilt from the other members" in damaged.log(), "it is found")
-
-    def leads():
-        leader = cluster.leader()
-        if leader is not None and leader is not damaged:
-            leader.post("/api/cluster/transfer", {"to": cluster.id_of(damaged)})
-        return leader is damaged
-
-    wait_until(leads, "it leads")
+    cluster.make_leader(damaged)
     damaged.publish(2)
     damaged.wait_backlog(one)
     assert len(receiver.arrived()) == 2 and len(proxy.seen) == 2
