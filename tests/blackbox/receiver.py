@@ -222,9 +222,10 @@ class _Handler(BaseHTTPRequestHandler):
             self.client_address[0],
         )
         released = self.owner._released
+        behaviour = self.owner.behaviour  # A test may change it once it has seen the request.
         self.owner.begin(request)
         try:
-            reply = self.owner.behaviour(request)
+            reply = behaviour(request)
             if reply.hang:
                 released.wait()
                 self.close_connection = True

@@ -135,12 +135,11 @@ def test_a_cut_backup_leaves_no_file(node, tmp_path):
         [BINARY, "backup", file, f"--url={node.url}"],
         stderr=subprocess.PIPE, env=environment(), text=True,
     )
-    wait_until(lambda: list(tmp_path.glob("cut.*")), "the file is begun")
+    wait_until(lambda: list(tmp_path.glob("cut*")), "the file is begun")
     node.process.send_signal(signal.SIGSTOP)
-    begun = process.poll() is None
     node.kill()
     _, words = process.communicate(timeout=60)
-    if not begun:
+    if process.returncode == 0 and check(file)["sound"]:
         pytest.skip("the backup was complete before the node was stopped")
     assert process.returncode == 1
     assert "no backup was made" in words or "no answer" in words

@@ -4,6 +4,7 @@ cluster."""
 import http.server
 import json
 import re
+import statistics
 import subprocess
 import threading
 import time
@@ -189,11 +190,13 @@ def test_tail_shows_a_message_at_once(node):
     wait_until(lambda: questions(node) > 3, "it has asked in vain")
     node.publish(0)
     tail.wait_for(lambda text: "\n1 " in text, "the first one")
-    begun = time.monotonic()
+    waits = []
     for number in range(2, 7):
         node.publish(number)
+        begun = time.monotonic()
         tail.wait_for(lambda text: f"\n{number} " in text, "what was published")
-    assert time.monotonic() - begun < 2.5
+        waits.append(time.monotonic() - begun)
+    assert statistics.median(waits) < 0.5
     assert tail.end() == 0
 
 

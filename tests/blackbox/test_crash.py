@@ -128,7 +128,8 @@ def test_ready_soon_after_a_crash(node):
 # ---- An orderly end ----
 
 
-def test_sigterm_drains_without_duplicates(node, receiver):
+def test_sigterm_drains_without_duplicates(new_node, receiver):
+    node = new_node("--drain-seconds=30")
     receiver.behaviour = slow(0.1)
     node.topic()
     publisher = node.publisher(receiver.url, max_in_flight=IN_FLIGHT)
@@ -145,7 +146,8 @@ def test_sigterm_drains_without_duplicates(node, receiver):
     assert not any(request.marked for request in receiver.arrived())
 
 
-def test_sigterm_under_load_keeps_every_promise(node, receiver):
+def test_sigterm_under_load_keeps_every_promise(new_node, receiver):
+    node = new_node("--drain-seconds=30")
     node.topic()
     publisher = node.publisher(receiver.url)
     writers = Writers(node, 4).start()

@@ -175,10 +175,11 @@ def test_timeout_is_an_attempt(node, receiver):
     receiver.behaviour = hang
     node.topic()
     node.publisher(receiver.url, seconds_timeout=1, seconds_retry=600, retry_max_seconds=600)
+    began = time.monotonic()
     made = node.publish(1)
-    [request] = receiver.wait_requests(1)
+    assert len(receiver.wait_requests(1)) == 1
     message = node.wait_state(made["id"], "retrying")
-    assert time.monotonic() - request.time >= 0.9
+    assert time.monotonic() - began >= 0.9
     [attempt] = message["deliveries"][0]["history"]
     assert attempt["class"] == "timeout"
     assert attempt["status"] is None

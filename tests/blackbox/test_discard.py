@@ -168,6 +168,7 @@ def test_others_go_on_meanwhile(node, receiver):
         slowest = max(slowest, time.monotonic() - began)
     assert slowest < max(2, (time.monotonic() - started) / 2)  # None waited for its end.
     assert counts(node, held) == {"discarded": 50000}
+    node.wait_backlog(other)
     assert counts(node, other)["delivered"] > 0
 
 

@@ -158,7 +158,8 @@ def test_readme(machine, tmp_path_factory):
     machine.run(there + first)  # Again, as people do.
     wait_until(lambda: received().count('{"hello": "world"}'), "it arrives")
     machine.end(receiver)
-    assert "connect" in machine.run(there + why)
+    machine.run(there + why)
+    wait_until(lambda: "connect" in machine.run(there + why.partition("\n")[2]), "it says why")
     machine.run(there + http)
     machine.end(alone)
 

@@ -123,7 +123,7 @@ def test_drop_oldest_keeps_the_newest(node, receiver, new_receiver, trouble):
 
 
 def test_drop_oldest_races_with_deliveries(cluster, new_receiver):
-    leader = cluster.leader()
+    leader = cluster.wait_leader()
     leader.topic(max_backlog_bytes=10 * LIMIT, when_full="drop_oldest")
     targets = {order: new_receiver(slow(0.02)) for order in ("none", "key", "strict")}
     publishers = {
@@ -161,6 +161,8 @@ def test_dead_letters_are_discarded_after_their_time(node, new_receiver):
     usual = node.publisher(url + "/c", max_attempts=1)["id"]
     node.publish_many([1, 2, 3])
     wait_until(lambda: counts(node, brief) == {"discarded": 3}, "they are discarded")
+    node.wait_backlog(patient)
+    node.wait_backlog(usual)
     assert counts(node, patient) == counts(node, usual) == {"dead": 3}
 
 

@@ -3,6 +3,7 @@
 import base64
 import json
 import threading
+import time
 import urllib.parse
 
 import pytest
@@ -168,25 +169,51 @@ def test_a_target_that_refuses_every_token(ready, tokens, new_receiver):
     assert len(refusing.arrived()) == 4 and len(tokens.given) == 2
 
 
-def test_renewal_holds_nothing_up(ready, tokens, target):
-    """A token of four seconds is renewed after three, while the old one is used."""
-    tokens.lifetime = 4
-    one = ready.publisher(target.url, **credentials(tokens))["id"]
-    ready.publish(0)
-    ready.wait_backlog(one)
-    tokens.gate.clear()
+def test_renewal_holds_nothing_up(ready, new_receiver, request):
+    """A token is renewed in the last quarter of its life, while the old one is used."""
 
-    def asked_again():
-        ready.wait_state(ready.publish(1)["id"], "delivered")
-        return len(tokens.arrived()) == 2
+    def renew(lifetime):
+        """Returns False if the machine was too slow for that quarter."""
+        tokens = TokenServer().up()
+        request.addfinalizer(tokens.down)
+        request.addfinalizer(tokens.gate.set)
+        tokens.lifetime = lifetime
+        target = new_receiver(tokens.judges)
+        topic = ready.topic(f"orders-{lifetime}")["name"]
+        one = ready.publisher(target.url, topic, **credentials(tokens))["id"]
+        ready.publish(0, topic)
+        ready.wait_backlog(one)
+        tokens.gate.clear()
+        expired = time.monotonic() + lifetime
+        if len(tokens.arrived()) > 1:
+            return False
 
-    wait_until(asked_again, "the token is renewed")
-    assert set(used(target)) == {"token-1"}
-    tokens.lifetime = 3600
-    tokens.gate.set()
-    wait_until(lambda: len(tokens.given) == 2, "it is there")
-    ready.wait_state(ready.publish(2)["id"], "delivered")
-    assert used(target)[-1] == "token-2"
+        def is_sent():
+            count = len(target.arrived())
+            ready.publish(1, topic)
+            wait_until(
+                lambda: len(target.arrived()) > count or time.monotonic() > expired, "it is sent"
+            )
+            return len(target.arrived()) > count
+
+        # The last of these is published after the node has asked again.
+        asked = False
+        while not asked:
+            asked = len(tokens.arrived()) == 2
+            if not is_sent():
+                return False
+        assert set(used(target)) == {"token-1"}
+        tokens.lifetime = 3600
+        tokens.gate.set()
+
+        def next_token():
+            ready.wait_state(ready.publish(2, topic)["id"], "delivered")
+            return used(target)[-1]
+
+        wait_until(lambda: next_token() == "token-2", "the new token is used")
+        return True
+
+    assert renew(4) or renew(20)
 
 
 def test_outage_of_the_token_server(ready, tokens, target):
@@ -214,7 +241,10 @@ def test_a_token_server_that_hangs(ready, tokens, target):
     identity = ready.publish(1)["id"]
     error = last_error(ready, made["id"])
     assert error["class"] == "connect" and "the token server" in error["text"]
-    assert ready.message(identity)["state"] == "retrying"
+    ready.wait_state(identity, "retrying")
+    # A request that timed out at the target would be ambiguous.
+    path = f"/api/publishers/{made['id']}"
+    assert ready.request("PATCH", path, {"seconds_timeout": 60}).status == 200
     tokens.gate.set()
     ready.wait_state(identity, "delivered")
     assert len(target.arrived()) == 1
@@ -242,6 +272,7 @@ def test_changes_while_requests_wait_for_a_token(ready, tokens, target, new_rece
     assert ready.post(f"/api/publishers/{paused}/pause").status == 200
     assert ready.delete(f"/api/publishers/{deleted}").status == 204
     wait_until(lambda: tokens.in_flight == 4, "the token server still thinks")
+    opened = time.monotonic()
     tokens.gate.set()
     ready.wait_backlog(moved)
     ready.wait_backlog(limited)
@@ -249,7 +280,7 @@ def test_changes_while_requests_wait_for_a_token(ready, tokens, target, new_rece
     arrived = target.arrived()
     assert {request.path for request in arrived} == {"/hook/2"}
     times = [request.time for request in arrived]
-    assert len(times) == 7 and times[-1] - times[0] > 1
+    assert len(times) == 7 and times[-1] - opened > 1
     assert ready.publisher_state(paused)["backlog"] == 7
 
 

@@ -80,10 +80,8 @@ def test_points_of_one_publisher_and_topic(cluster, new_receiver, name):
         ):
             wait_until(lambda: total(node, query, field) == wanted, f"{query}: {wanted} {field}")
         assert total(node, f"topic={name}-2", "delivered") == 0
-        everything = points(node, "step=1")
-        assert len(points(node, f"topic={name}")) in range(
-            len(everything) - 1, len(everything) + 2
-        )
+        before, own, after = (len(points(node, q)) for q in ("step=1", f"topic={name}", "step=1"))
+        assert before - 1 <= own <= after + 1
     state = leader.publisher_state(busy)
     assert state["published_per_second"] > 0 and state["latency_ms"] >= 0
     assert leader.get(f"/api/topics/{name}").json()["data"]["published_per_second"] > 0

@@ -292,10 +292,9 @@ def test_receiver_sees_headers_and_signature(node, receiver):
 def test_changes_count_for_queued_messages(node, receiver):
     node.topic()
     publisher = node.publisher(receiver.url)
-    receiver.behaviour = fail(500)
+    receiver.behaviour = lambda request: Reply(200 if "x-new" in request.headers else 500)
     identity = node.publish({"n": 1}, attributes={"kind": "a"})["id"]
     receiver.wait_requests(1)
-    receiver.behaviour = ok
     answer = patch(node, publisher["id"],
                    {"body_format": "envelope", "headers": {"x-new": "yes"}})
     assert answer.status == 200

@@ -84,7 +84,9 @@ def test_a_gateway_that_stops_waiting_leaves_doubt(node, nginx, new_receiver, gu
     node.publisher(nginx(receiver, "proxy_read_timeout 200ms;"), guarantee=guarantee)
     careful = guarantee == "at_most_once"
     node.wait_state(node.publish(1)["id"], "ambiguous" if careful else "delivered")
-    assert [each.marked for each in receiver.arrived()] == ([False] if careful else [False, True])
+    # nginx also stops waiting for a repetition if this process stands still.
+    first, *again = sorted(each.marked for each in receiver.wait_requests(1 if careful else 2))
+    assert not first and set(again) == (set() if careful else {True})
 
 
 def test_rejected_messages_hold_no_good_one_back(node, new_receiver):
@@ -101,7 +103,7 @@ def test_a_message_that_always_times_out_becomes_a_dead_letter(node, new_receive
     node.topic()
     node.publisher(receiver.url, seconds_timeout=1, max_attempts=6)
     node.wait_state(node.publish(1)["id"], "dead")
-    assert len(receiver.arrived()) == 6 and not circuits(node)
+    assert len(receiver.wait_requests(6)) == 6 and not circuits(node)
 
 
 def test_a_gateway_error_under_an_order_opens_the_circuit(node, new_receiver):

@@ -53,7 +53,7 @@ def test_is_what_is_sent(node, new_receiver, options):
     receiver = new_receiver(fail_first(1))
     node.topic()
     publisher = node.publisher(
-        receiver.url + "/é?a=b", active=False, seconds_retry=2, retry_max_seconds=2,
+        receiver.url + "/é?a=b", active=False, seconds_retry=600, retry_max_seconds=600,
         secret="whsec_" + base64.b64encode(b"k" * 24).decode(), **options,
     )["id"]
     message = node.publish({"ö": [1.50, "\n"]}, attributes={"kind": "ä"})["id"]
@@ -70,6 +70,7 @@ def test_is_what_is_sent(node, new_receiver, options):
     )
     second = told(node, message, publisher)
     assert second["headers"]["postoffice-attempt"] == "2"
+    node.post(f"/api/publishers/{publisher}/resume")  # It ends the wait.
     same(second, receiver.wait_requests(2)[1])
     history = attempts_when_delivered(node, message)
     assert len(receiver.arrived()) == len(history) == 2

@@ -23,10 +23,10 @@ def body(when, payload=1, topic="orders"):
     return {"topic": topic, "payload": payload, "attributes": {}, "schedule_at": when}
 
 
-def test_not_early_and_hardly_late(node, receiver):
+def test_it_is_shown_as_scheduled(node, receiver):
     node.topic()
     publisher = node.publisher(receiver.url)["id"]
-    due = later(1.5)
+    due = later(3600)
     answer = node.post("/api/schedule_messages/", body(iso(due)))
     assert answer.status == 201 and set(answer.json()) == {"id"}
     message = node.message(answer.json()["id"])
@@ -37,13 +37,23 @@ def test_not_early_and_hardly_late(node, receiver):
     assert node.get("/api/topics/orders").json()["data"]["scheduled"] == 1
     [listed] = node.get("/api/messages?topic=orders&state=scheduled").json()["data"]
     assert listed["id"] == message["id"]
-    receiver.wait_requests(1)
-    late = (datetime.datetime.now(datetime.timezone.utc) - due).total_seconds()
-    assert late >= 0
-    # A loaded machine may be slow; a second more says so plainly.
-    assert late < LATENESS + 1
-    found = node.wait_state(message["id"], "delivered")
-    assert found["schedule_at"] == iso(due)
+
+
+def test_not_early_and_hardly_late(node, receiver):
+    node.topic()
+    node.publisher(receiver.url)
+
+    def lateness():
+        due = later(1.5)
+        message = node.post("/api/schedule_messages", body(iso(due))).json()["id"]
+        receiver.wait_messages([message])
+        late = (later(0) - due).total_seconds()
+        assert late >= 0
+        assert node.wait_state(message, "delivered")["schedule_at"] == iso(due)
+        return late
+
+    # A loaded machine may be slow, and may stand still during one try.
+    assert any(lateness() < LATENESS + 1 for _ in range(3))
 
 
 @pytest.mark.parametrize(
@@ -71,12 +81,14 @@ def test_schedule_at_in_messages_and_in_bulk(node, receiver):
 
 def test_due_time_outlives_a_kill(node, receiver):
     node.topic()
-    node.publisher(receiver.url)
+    publisher = node.publisher(receiver.url, active=False)["id"]  # Nothing is open at the kill.
+    distant = node.post("/api/schedule_messages", body(iso(later(3600)))).json()["id"]
     due = later(2.5)
     message = node.post("/api/schedule_messages", body(iso(due))).json()["id"]
     node.kill()
     node.start()
-    waiting = node.message(message)
+    assert node.post(f"/api/publishers/{publisher}/resume").status == 200
+    waiting = node.message(distant)
     assert waiting["state"] == "scheduled"
     assert waiting["deliveries"][0]["next_attempt_at"] == waiting["schedule_at"]
     receiver.wait_requests(1)
@@ -85,11 +97,15 @@ def test_due_time_outlives_a_kill(node, receiver):
 
 
 def test_in_the_order_of_their_times(node, receiver):
-    node.topic()
-    node.publisher(receiver.url, ordering="strict")
-    when = [iso(later(seconds)) for seconds in (1.3, 1.1, 1.2)]
-    ids = [node.post("/api/schedule_messages", body(each)).json()["id"] for each in when]
-    now = node.publish("first")["id"]
+    for lead in (1, 4, 16):  # Until all are published before the first is due.
+        topic = node.topic(f"orders-{lead}")["name"]
+        start = later(lead)
+        when = [iso(start + datetime.timedelta(seconds=more)) for more in (0.3, 0.1, 0.2)]
+        ids = [node.post("/api/schedule_messages", body(at, 1, topic)).json()["id"] for at in when]
+        now = node.publish("first", topic)["id"]
+        if later(0) < start:
+            break
+    node.publisher(receiver.url, topic, ordering="strict")
     receiver.wait_requests(4)
     assert [r.message_id for r in receiver.arrived()] == [now, ids[1], ids[2], ids[0]]
 

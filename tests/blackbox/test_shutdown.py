@@ -9,8 +9,8 @@ from node import wait_until
 def test_member_answers_until_the_delay_is_over(new_cluster):
     """A load balancer learns of the end from /readyz; until it has, it sends new
     connections, and none may be refused."""
-    cluster = new_cluster("--shutdown-delay-seconds=2")
-    leaving = cluster.leader()
+    cluster = new_cluster("--shutdown-delay-seconds=6")
+    leaving = cluster.wait_leader()
     leaving.topic()
     leaving.terminate()
     wait_until(
@@ -28,6 +28,9 @@ def test_member_answers_until_the_delay_is_over(new_cluster):
     assert made.status == 201
     assert made.headers["connection"] == "close"
     assert leaving.wait_exit() == 0
+    for node in cluster.up():
+        node.process.send_signal(signal.SIGINT)  # It has no delay.
+        assert node.wait_exit() == 0
 
 
 def test_ctrl_c_waits_for_nobody(new_node):

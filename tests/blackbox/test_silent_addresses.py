@@ -124,11 +124,16 @@ def test_an_error_names_the_addresses_and_the_next_attempt_begins_elsewhere(aski
     port = free_port()
     asking.topic()
     with silent_port(hosts[0], port), silent_port(hosts[1], port):
-        publisher = asking.publisher(f"http://shop.test:{port}/", seconds_timeout=1)["id"]
-        asking.publish(1)
-        assert f"127.0.0.2, 127.0.0.3 port {port}" in first_error(asking, publisher)["text"]
+        asking.publisher(f"http://shop.test:{port}/", seconds_timeout=1)
+        message = asking.publish(1)["id"]
+
+        def errors():
+            [delivery] = asking.message(message)["deliveries"]
+            return [attempt["response"] for attempt in delivery["history"]]
+
+        assert f"127.0.0.2, 127.0.0.3 port {port}" in wait_until(errors, "it fails")[0]
         wait_until(
-            lambda: "127.0.0.3, 127.0.0.2" in first_error(asking, publisher)["text"],
+            lambda: any("127.0.0.3, 127.0.0.2" in each for each in errors()),
             "they are tried in another order",
         )
 

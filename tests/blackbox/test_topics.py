@@ -198,7 +198,7 @@ def test_retention(new_node, receiver):
     publisher = node.publisher(receiver.url)["id"]
     first = node.publish(1)["id"]
     unwanted = node.publish(1, "kept")["id"]
-    node.wait_state(first, "delivered")
+    node.wait_backlog(publisher)
     node.post(f"/api/publishers/{publisher}/pause")
     waiting = node.publish(2)["id"]
     wait_until(lambda: node.get(f"/api/messages/{first}").status == 404, "it is gone")
@@ -206,7 +206,8 @@ def test_retention(new_node, receiver):
     assert node.message(unwanted)["state"] == "stored"
     assert node.get("/api/topics/orders").json()["data"]["messages"] == 1
     node.post(f"/api/publishers/{publisher}/resume")
-    node.wait_state(waiting, "delivered")
+    receiver.wait_messages([first, waiting])
+    node.wait_backlog(publisher)
 
 
 def test_topic_of_limited_size(node):
