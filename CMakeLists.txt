@@ -82,8 +82,9 @@ foreach(source ${embedded_files})
 endforeach()
 target_sources(http PRIVATE ${embedded})
 target_include_directories(http PRIVATE ${CMAKE_BINARY_DIR})
+# Distributions build with -flto, which assembles at link time and without this include path.
 set_source_files_properties(http/routes/page_resource.c http/routes/openapi_resource.c
-    PROPERTIES OBJECT_DEPENDS "${embedded}")
+    PROPERTIES OBJECT_DEPENDS "${embedded}" COMPILE_OPTIONS -fno-lto)
 add_layer(delivery src/delivery storage base m)
 # Delivery is logic without I/O: all of it links without uv, curl, c-ares and
 # OpenSSL. (The library `base` brings OpenSSL along for its base64.)
