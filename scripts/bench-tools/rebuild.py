@@ -116,7 +116,7 @@ def backup(node, binary):
 def bench(arguments):
     cluster = Cluster(arguments.binary, arguments.data_dir, arguments.flags)
     try:
-        fill(cluster, arguments.searched)
+        fill(cluster, arguments.stored)
         lost = rebuild(cluster, arguments.seconds)
         restart(lost)
         backup(lost, arguments.binary)

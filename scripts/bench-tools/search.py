@@ -129,7 +129,7 @@ def measure_publishing(node, seconds):
 
 def bench(arguments):
     node = Node(arguments.binary, arguments.data_dir, arguments.flags).start().begin()
-    messages = arguments.searched
+    messages = arguments.stored
     node.post(
         "/api/topics",
         {"name": "search", "origin_host": "bench.invalid", "indexed_fields": ["/i", "/c"]},
