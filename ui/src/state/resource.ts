@@ -125,7 +125,8 @@ export class Resource<T> {
             this.problem.value = asProblem(thrown)
         }
         const ended = performance.now()
-        this.tookMs = [...this.tookMs.slice(1), ended - began]
+        // An overloaded node refuses quickly.
+        if (this.failures === 0) this.tookMs = [...this.tookMs.slice(1), ended - began]
         const restMs = this.rest()
         this.restsUntil = ended + Math.min(pollMs, restMs)
         this.plan(restMs)
