@@ -76,7 +76,7 @@ black_box() { # $1: the build's folder is build-$1, $2: how many, then arguments
     if [[ "$1" == ?san ]]; then
         sanitized=1
         # Each new node writes 128 MiB of log files. On a disk that doubles the time, and stalls the
-        # other nodes for seconds. The tests on release have the disk.
+        # other nodes for seconds. Tests on release, and those with the mark on_disk, have the disk.
         (($(df -BG --output=avail /dev/shm | tr -dc 0-9) < 4 * workers)) ||
             local -x POSTOFFICE_TEST_DATA=${POSTOFFICE_TEST_DATA:-/dev/shm}
     fi

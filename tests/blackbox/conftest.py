@@ -15,6 +15,7 @@ from sandbox import Sandbox
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "release_only(why): not for a sanitized program")
+    config.addinivalue_line("markers", "on_disk: its nodes ignore POSTOFFICE_TEST_DATA")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -39,6 +40,13 @@ def pytest_runtest_makereport(item):
         for node in nodes:
             if isinstance(node, Node):
                 report.sections.append((f"{name} on {node.url}", node.story()))
+
+
+@pytest.fixture(autouse=True)
+def data_on_disk(request, monkeypatch):
+    """In memory a sync takes no time, and a direct write needs no alignment."""
+    if request.node.get_closest_marker("on_disk"):
+        monkeypatch.setattr(node_module, "DATA", None)
 
 
 class Nodes:

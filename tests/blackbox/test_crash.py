@@ -9,6 +9,8 @@ from load import Writers
 from node import SANITIZED, wait_until
 from receiver import hang, ok, slow
 
+pytestmark = pytest.mark.on_disk
+
 KILLS = 4 if SANITIZED else 8
 IN_FLIGHT = 8
 

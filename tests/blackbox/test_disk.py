@@ -14,6 +14,8 @@ from marks import release_only
 from node import Node, wait_until
 from receiver import ok
 
+pytestmark = pytest.mark.on_disk
+
 MIB = 1 << 20
 
 

@@ -159,7 +159,7 @@ def test_figures_of_members(cluster):
             assert member["disk"]["reserve"] > 0
             assert member["unreachable_since"] is None
     leader.topic()
-    wait_until(lambda: members(leader)[cluster.id_of(leader)]["sync_ms"], "syncs")
+    wait_until(lambda: members(leader)[cluster.id_of(leader)]["sync_ms"] is not None, "syncs")
     cluster.wait_agreement()
     since = cluster.told_by(leader)["leader_since"]
     assert {cluster.told_by(node)["leader_since"] for node in cluster.nodes} == {since}
