@@ -171,6 +171,10 @@ enum {
     BOUND_EDITS = 1024,
     /* HTTP API. */
     BOUND_HTTP_CONNECTIONS = 4096,
+    /* Descriptors that clients leave for files, members and handshakes. Connections to targets,
+     * whose idle ones can exceed their share, also leave some for clients. */
+    BOUND_FILES_LEFT_BY_CLIENTS = 32 + BOUND_HANDSHAKES,
+    BOUND_FILES_LEFT_BY_TARGETS = BOUND_FILES_LEFT_BY_CLIENTS + 32,
     BOUND_HTTP2_STREAMS = 1024, /* Of one connection. */
     /* Requests of one HTTP/2 connection that are not answered, those included that were reset. A
      * client may give all its streams up for new ones once. */

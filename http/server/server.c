@@ -11,6 +11,7 @@
 #include "base/certificate.h"
 #include "base/clock.h"
 #include "base/logger.h"
+#include "base/open_files.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -107,12 +108,13 @@ static void on_accepted(void *context, int fd)
         uv_timer_start(&server->tick, on_tick, TICK_MS, TICK_MS);
     if (fd < 0)
         return;
-    if (count < most + SPARE_CONNECTIONS) {
+    if (count >= most + SPARE_CONNECTIONS) {
+        close(fd);
+    } else if (open_files_leave(fd, BOUND_FILES_LEFT_BY_CLIENTS) >= 0) {
         threads_serve(server->threads, fd, server->tls, count >= most);
         return;
     }
     server->refused_count++;
-    close(fd);
 }
 
 /* ---- The certificate ---- */

@@ -1,9 +1,12 @@
 #include "descriptors.h"
 
+#include "base/bounds.h"
+
 #include <sys/resource.h>
 
 enum {
-    RESERVED = 128, /* For files, members, and the first HTTP threads. */
+    IDLE = 80, /* An idle member of five, with the first HTTP threads. */
+    RESERVED = IDLE + BOUND_FILES_LEFT_BY_TARGETS,
     RESERVED_THREADS = 4,
     PER_HTTP_THREAD = 6,
     SHARE_MIN = 8,

@@ -1,7 +1,9 @@
 #include "curl_loop_internal.h"
 
+#include "base/bounds.h"
 #include "base/clock.h"
 #include "base/memory.h"
+#include "base/open_files.h"
 #include "base/turn.h"
 
 #include <fcntl.h>
@@ -175,7 +177,7 @@ int curl_loop_take_socket(struct curl_transfer *transfer)
     curl_loop_connected(transfer, address);
     int taken = connected == CURL_SOCKET_BAD ? -1 : fcntl(connected, F_DUPFD_CLOEXEC, 0);
     curl_loop_remove(transfer);
-    return taken;
+    return open_files_leave(taken, BOUND_FILES_LEFT_BY_TARGETS);
 }
 
 void curl_loop_finish(struct curl_transfer *transfer, CURLcode code)

@@ -1,7 +1,9 @@
 /* The sockets of a curl_loop: each is registered with libuv, from its opening to its closing. */
 #include "curl_loop_internal.h"
 
+#include "base/bounds.h"
 #include "base/memory.h"
+#include "base/open_files.h"
 #include "socket_queue.h"
 
 #include <errno.h>
@@ -347,6 +349,7 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =
         socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+    descriptor = open_files_leave(descriptor, BOUND_FILES_LEFT_BY_TARGETS);
     if (descriptor < 0) {
         transfer->socket_error = errno;
         return CURL_SOCKET_BAD;

@@ -1,13 +1,22 @@
 """What a node finds on its machine: limits, and other versions of libraries."""
 
+import contextlib
 import re
+import socket
+import threading
 from pathlib import Path
 
 import pytest
 
-from node import Node
+from node import PATIENCE, Node, wait_until
+from receiver import Reply
+from test_pubsub import level_reached
 
 GIB = 1 << 30
+
+
+def open_files(node):
+    return len(list(Path(f"/proc/{node.process.pid}/fd").iterdir()))
 
 
 @pytest.mark.release_only("a sanitizer takes terabytes of address space")
@@ -38,8 +47,46 @@ def test_a_cluster_serves_with_the_descriptors_that_a_refusal_asks_for(
     leader.publish(1)
     cluster.wait_agreement()
     for node in cluster.nodes:
-        spare = least - len(list(Path(f"/proc/{node.process.pid}/fd").iterdir()))
-        assert spare > 32
+        # For clients, targets, probes and the handshakes of members.
+        assert least - open_files(node) > 8 + 8 + 32 + 64
+
+
+def test_connections_leave_descriptors_for_the_log(new_node, new_receiver):
+    """Each kind of target keeps its idle connections, so together they exceed their share."""
+    limit, each = 512, 110
+    together = threading.Barrier(each)
+
+    def answer(_request):
+        together.wait(PATIENCE)
+        return Reply(200, {"keep-alive": "timeout=60"}, b'{"messageIds":["1"]}')
+
+    target = new_receiver(answer)
+    node = new_node(
+        f"--pubsub-endpoint=http://127.0.0.1:{target.port}",
+        "--pubsub-project=shop",
+        prefix=["prlimit", f"--nofile={limit}"],
+    )
+    level_reached(node)
+    publishers = {}
+    for kind, address in (("http", target.url), ("pubsub", "out")):
+        node.topic(kind)
+        publishers[kind] = [
+            node.publisher(f"{address}{n}", kind, type=kind)["id"] for n in range(each)
+        ]
+    for kind, made in publishers.items():
+        node.publish(1, kind)
+        for publisher in made:
+            node.wait_backlog(publisher)
+    with contextlib.ExitStack() as clients:
+        for _ in range(limit // 2):
+            last = clients.enter_context(socket.create_connection((node.host, node.port)))
+        # They are accepted in order.
+        with contextlib.suppress(ConnectionError):
+            last.sendall(b"GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n")
+            last.recv(1)
+        # A few files of the log or of /proc may be open for a moment.
+        assert limit - open_files(node) > 96 - 8
+    wait_until(node.ready, "it takes clients again")
 
 
 def test_no_other_libraft_is_loaded(node):
