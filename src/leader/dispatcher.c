@@ -83,7 +83,11 @@ struct read {
 
 static int run_read(struct read_job *job, struct view *view, struct error *error)
 {
-    return delivery_read_run(&((struct read *)job)->what, view, &job->arena, error);
+    struct delivery_read *what = &((struct read *)job)->what;
+    /* The view may have attempts from after the request, which would look like a clock set back. */
+    if (what->due.now_ms != 0)
+        what->due.now_ms = clock_wall_ms();
+    return delivery_read_run(what, view, &job->arena, error);
 }
 
 static void log_read_error(const struct read *read)

@@ -4,7 +4,9 @@ import base64
 import hashlib
 import hmac
 import json
+import os
 import re
+import subprocess
 import threading
 
 import pytest
@@ -398,3 +400,27 @@ def test_target_is_tried(node, receiver):
     state = node.publisher_state(publisher)
     assert (state["delivered"], state["last_error"], state["state"]) == (0, None, "paused")
     assert_problem(node.post("/api/publishers/99/test"), 404)
+
+
+def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiver):
+    """Resuming ends the waits from before it. On busy processors their search comes late."""
+    processors = sorted(os.sched_getaffinity(0))[:2]
+    on_those = ["taskset", "--cpu-list", ",".join(map(str, processors))]
+    node = new_node(prefix=on_those)
+    receiver = new_receiver(fail())
+    waits = {"active": False, "seconds_retry": 600, "retry_max_seconds": 600}
+    busy = [subprocess.Popen([*on_those, "sh", "-c", "while :; do :; done"]) for _ in range(4)]
+    try:
+        for n in range(30):
+            node.topic(f"t{n}")
+            publisher = node.publisher(receiver.url, f"t{n}", **waits)["id"]
+            message = node.publish(1, f"t{n}")["id"]
+            assert node.message(message)["state"] == "pending"
+            node.post(f"/api/publishers/{publisher}/resume")
+            receiver.wait_messages([message])
+            node.wait_state(message, "retrying")
+    finally:
+        for each in busy:
+            each.kill()
+            each.wait()
+    assert len(receiver.arrived()) == 30
