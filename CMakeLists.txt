@@ -10,10 +10,17 @@ set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 option(POSTOFFICE_TESTS "Build the unit tests; needs cmocka" OFF)
 option(POSTOFFICE_FUZZ "Build the fuzz targets; needs clang" OFF)
+option(POSTOFFICE_LTO "Optimize a release at link time; needs GCC" ON)
 set(POSTOFFICE_SANITIZE "" CACHE STRING "For -fsanitize=, such as address,undefined")
 
 # Assertions state what must never be false; they stay on in a release.
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+# The objects also have plain code, so that only the program takes a minute to link.
+if(POSTOFFICE_LTO AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+    add_compile_options(-flto -ffat-lto-objects)
+    add_link_options(
+        "$<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,postoffice>,-flto=auto,-fno-lto>")
+endif()
 include(cmake/dependencies.cmake)
 
 add_library(project_options INTERFACE)
@@ -82,7 +89,7 @@ foreach(source ${embedded_files})
 endforeach()
 target_sources(http PRIVATE ${embedded})
 target_include_directories(http PRIVATE ${CMAKE_BINARY_DIR})
-# Distributions build with -flto, which assembles at link time and without this include path.
+# With -flto they would be assembled at link time, without this include path.
 set_source_files_properties(http/routes/page_resource.c http/routes/openapi_resource.c
     PROPERTIES OBJECT_DEPENDS "${embedded}" COMPILE_OPTIONS -fno-lto)
 add_layer(delivery src/delivery storage base m)

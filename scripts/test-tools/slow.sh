@@ -17,16 +17,12 @@ slow_analyzer() {
     step "linters with the static analyzer" scripts/lint
 }
 
-plain_build() { # $1: the folder, then options of cmake
-    cmake -B "$@" && cmake --build "$1" -j "$(nproc)"
-}
+plain_build() { cmake -B build && cmake --build build -j "$(nproc)"; }
 
 # The other suites compile the other presets.
 slow_builds() {
     step "build debug" build debug
-    step "build without a preset" plain_build build
-    step "build with link-time optimization, as distributions do" \
-        plain_build build-lto -DCMAKE_C_FLAGS=-flto=auto
+    step "build without a preset" plain_build
 }
 
 slow_blackbox() {
