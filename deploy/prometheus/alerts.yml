@@ -256,7 +256,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.instance }} is nearly full of clients, or refuses some"
-          description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is half of that."
+          description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is nearly half of that."
 
       - alert: PostofficeDescriptorsNearLimit
         expr: process_open_fds{job=~".*postoffice.*"} / process_max_fds > 0.8

@@ -585,7 +585,7 @@ tests:
               instance: n1
             exp_annotations:
               summary: "n1 is nearly full of clients, or refuses some"
-              description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is half of that."
+              description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is nearly half of that."
 
   # A certificate ends in three days, another in 23; a third node has none.
   - interval: 1m
