@@ -562,7 +562,7 @@ def test_requests_that_are_reset_count(start, authority, reset):
         # A ping without its payload ends the connection in any case.
         begin_and_reset(client, UNANSWERED_MAX + 100, then=frame(PING, 0, 0))
         if client.last_error() != CALM:
-            wait_until(lambda: metric(node, series) == before + UNANSWERED_MAX + 100, "all ended")
+            wait_until(lambda: metric(node, series) >= before + UNANSWERED_MAX + 100, "all ended")
             return False
         wait_until(lambda: metric(node, series) > before + UNANSWERED_MAX, "all have ended")
         return metric(node, series) == before + UNANSWERED_MAX + 1

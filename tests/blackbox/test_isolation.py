@@ -87,10 +87,10 @@ def test_the_fast_ones_notice_nothing(new_node, new_receiver, hole):
     requests = fast.wait_requests(EACH * (1 + MESSAGES))
     assert all(request.attempt == 1 for request in requests)
     assert len(requests) == EACH * (1 + MESSAGES)
-    assert fast.connections + hole.most <= 2 * PLACES + 208
+    assert fast.connections + hole.most <= 2 * PLACES + 128
 
     sockets = len(list(Path(f"/proc/{node.process.pid}/fd").iterdir()))
-    assert sockets <= 2 * PLACES + 208
+    assert sockets <= 2 * PLACES + 128
     if not SANITIZED:
         assert node.resident_kib() - before_kib < 200 * 1024
     # A line for each that fails, and one or two when it fails otherwise.

@@ -132,8 +132,8 @@ def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, aut
 
     def comes_back(missed):
         """Only the leader that has missed it tells of its return."""
-        wait_until(lambda: told("member.missing") > missed, "it is missed")
         before = term()
+        wait_until(lambda: told("member.missing") > missed, "it is missed")
         leader.start()
         wait_until(lambda: told("member.back") or term() != before, "it is back")
 

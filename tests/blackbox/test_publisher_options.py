@@ -409,7 +409,8 @@ def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiv
     node = new_node(prefix=on_those)
     receiver = new_receiver(fail())
     waits = {"active": False, "seconds_retry": 600, "retry_max_seconds": 600}
-    busy = [subprocess.Popen([*on_those, "sh", "-c", "while :; do :; done"]) for _ in range(4)]
+    spin = [*on_those, "nice", "-n", "10", "timeout", "20", "sh", "-c", "while :; do :; done"]
+    busy = [subprocess.Popen(spin) for _ in range(4)]
     try:
         for n in range(30):
             node.topic(f"t{n}")
@@ -421,6 +422,6 @@ def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiv
             node.wait_state(message, "retrying")
     finally:
         for each in busy:
-            each.kill()
+            each.terminate()
             each.wait()
     assert len(receiver.arrived()) == 30

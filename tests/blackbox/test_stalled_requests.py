@@ -82,7 +82,8 @@ def test_a_request_that_was_given_up_never_arrives(sending, way, end):
         node.publish(2)
         wait_until(
             # It may have timed out already; then its mark shows that it was stuck.
-            lambda: unsent_bytes(connection) or node.message(2)["state"] == "delivered",
+            lambda: unsent_bytes(connection)
+            or (end == "time-out" and node.message(2)["state"] == "delivered"),
             "the request is stuck",
         )
         if end == "time-out":

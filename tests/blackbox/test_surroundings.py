@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import resource
 import socket
 import threading
 from pathlib import Path
@@ -87,6 +88,19 @@ def test_connections_leave_descriptors_for_the_log(new_node, new_receiver):
         # A few files of the log or of /proc may be open for a moment.
         assert limit - open_files(node) > 96 - 8
     wait_until(node.ready, "it takes clients again")
+
+
+def test_a_delivery_waits_for_descriptors(node, receiver):
+    """Targets leave 128 free, and clients 96."""
+    node.topic()
+    publisher = node.publisher(receiver.url)["id"]
+    before = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (open_files(node) + 116, before[1]))
+    message = node.publish(1)["id"]
+    error = wait_until(lambda: node.publisher_state(publisher)["last_error"], "it has failed")
+    assert "Too many open files" in str(error)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, before)
+    receiver.wait_messages([message])
 
 
 def test_no_other_libraft_is_loaded(node):
