@@ -3,6 +3,7 @@ of h2o add."""
 
 import base64
 import contextlib
+import ctypes
 import json
 import os
 import random
@@ -33,7 +34,7 @@ UNANSWERED_MAX = 2048
 MIB = 2**20
 PAGES = 'postoffice_http_requests_total{method="GET",route="/app.css",'
 JSON = [("content-type", "application/json")]
-DATA, HEADERS, PRIORITY, RST_STREAM, PING, WINDOW_UPDATE, CONTINUATION = 0, 1, 2, 3, 6, 8, 9
+DATA, HEADERS, PRIORITY, RST_STREAM, WINDOW_UPDATE, CONTINUATION = 0, 1, 2, 3, 8, 9
 END_STREAM, END_HEADERS = 1, 4
 CALM = h2.errors.ErrorCodes.ENHANCE_YOUR_CALM
 
@@ -155,6 +156,27 @@ class Client:
 
 def frame(kind, flags, stream, payload=b""):
     return len(payload).to_bytes(3, "big") + struct.pack("!BBI", kind, flags, stream) + payload
+
+
+@contextlib.contextmanager
+def loop_standing_still(node):
+    """Stops the main thread alone: the HTTP threads take requests, and nothing answers them."""
+    pid, libc = node.process.pid, ctypes.CDLL(None, use_errno=True)
+    seize, interrupt, detach = 0x4206, 0x4207, 17
+
+    def trace(request):
+        assert libc.ptrace(request, pid, None, None) == 0, os.strerror(ctypes.get_errno())
+
+    # Asleep, it holds no lock.
+    stat = Path(f"/proc/{pid}/task/{pid}/stat")
+    wait_until(lambda: stat.read_text().rpartition(") ")[2][0] == "S", "the loop sleeps")
+    trace(seize)
+    trace(interrupt)
+    os.waitid(os.P_PID, pid, os.WSTOPPED)
+    try:
+        yield
+    finally:
+        trace(detach)
 
 
 def message(payload):
@@ -533,41 +555,28 @@ def test_requests_that_are_reset_count(start, authority, reset):
     node = start()
     series = 'postoffice_http_requests_total{method="GET",route="/api/topics",'
 
-    def begin_and_reset(client, count, then=b""):
-        """The node is stopped meanwhile, so that all arrive together."""
-        encoder = hpack.Encoder()
-        frames = b"".join(
+    def begun_and_reset(client, count):
+        client.sync()
+        client.flush()
+        encoder, head = hpack.Encoder(), client.head("GET", "/api/topics")
+        return b"".join(
             frame(HEADERS, END_STREAM | END_HEADERS, stream, encoder.encode(head)) + reset(stream)
             for stream in range(3, 3 + 2 * count, 2)
         )
-        client.sync()
-        client.flush()
-        node.process.send_signal(signal.SIGSTOP)
-        try:
-            os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
-            client.socket.sendall(frames + then)
-        finally:
-            node.process.send_signal(signal.SIGCONT)
 
     modest = Client(node, authority)
-    head = modest.head("GET", "/api/topics")
-    begin_and_reset(modest, UNANSWERED_MAX)
+    frames = begun_and_reset(modest, UNANSWERED_MAX)
+    with loop_standing_still(node):
+        modest.socket.sendall(frames)
     wait_until(lambda: metric(node, series) == UNANSWERED_MAX, "all have ended")
     assert metric(node, "postoffice_http_connections ") >= 2
-
-    def is_cut_off_at_the_limit():
-        """A thread that is held up between two reads finds some answered, and goes further."""
-        before = metric(node, series)
-        client = Client(node, authority)
-        # A ping without its payload ends the connection in any case.
-        begin_and_reset(client, UNANSWERED_MAX + 100, then=frame(PING, 0, 0))
-        if client.last_error() != CALM:
-            wait_until(lambda: metric(node, series) >= before + UNANSWERED_MAX + 100, "all ended")
-            return False
-        wait_until(lambda: metric(node, series) > before + UNANSWERED_MAX, "all have ended")
-        return metric(node, series) == before + UNANSWERED_MAX + 1
-
-    assert any(is_cut_off_at_the_limit() for _ in range(5))
+    client = Client(node, authority)
+    frames = begun_and_reset(client, UNANSWERED_MAX + 100)
+    with loop_standing_still(node):
+        client.socket.sendall(frames)
+        assert client.last_error() == CALM
+    wait_until(lambda: metric(node, series) > 2 * UNANSWERED_MAX, "all have ended")
+    assert metric(node, series) == 2 * UNANSWERED_MAX + 1
 
 
 def test_odd_frames_leave_the_node_alone(start, authority):
