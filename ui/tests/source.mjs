@@ -3,10 +3,11 @@ import { build } from 'esbuild'
 
 const here = new URL('.', import.meta.url).pathname
 
-/** Loads a module, such as 'words/search.ts', with all that it imports. */
-export async function load(path) {
+/** Loads modules, such as 'words/search.ts', as one, with all that they import. */
+export async function load(...paths) {
+    const contents = paths.map((path) => `export * from './${path}'`).join('\n')
     const { outputFiles } = await build({
-        entryPoints: [`${here}../src/${path}`],
+        stdin: { contents, resolveDir: `${here}../src` },
         bundle: true,
         format: 'esm',
         write: false,

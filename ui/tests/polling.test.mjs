@@ -1,0 +1,41 @@
+/* How often a page asks, on a clock that the test moves: no browser is needed. */
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { load } from './source.mjs'
+
+globalThis.document = { baseURI: '/', hidden: false }
+globalThis.BroadcastChannel = class {}
+globalThis.localStorage = { getItem: () => null }
+const { Resource, session } = await load('state/resource.ts', 'state/session.ts')
+session.value = { role: 'admin' }
+
+/** Gives the wait that follows each answer. An answer is its status and how long it takes. */
+async function waitsAfter(t, answers) {
+    let now = 0
+    let answer
+    const waits = []
+    t.mock.method(globalThis.performance, 'now', () => now)
+    t.mock.method(globalThis, 'setTimeout', (_call, ms) => waits.push(ms))
+    t.mock.method(globalThis, 'clearTimeout', () => undefined)
+    t.mock.method(globalThis, 'fetch', async () => {
+        now += answer.ms
+        return new globalThis.Response('{}', { status: answer.status })
+    })
+    const resource = new Resource('api/topics', {}, false, () => undefined)
+    t.mock.method(resource, 'refresh', async () => undefined, { times: 1 })
+    resource.watch({ poll: true })
+    for (answer of answers) await resource.refresh()
+    return waits
+}
+
+const slow = { status: 200, ms: 200 }
+
+test('three slow answers in a row make a page ask less often, until a fast one', async (t) => {
+    const waits = await waitsAfter(t, [slow, slow, slow, { status: 200, ms: 1 }])
+    assert.deepEqual(waits, [2000, 2000, 10_000, 2000])
+})
+
+test('a quick refusal does not count as a fast answer', async (t) => {
+    const waits = await waitsAfter(t, [slow, slow, slow, { status: 503, ms: 1 }, slow])
+    assert.deepEqual(waits, [2000, 2000, 10_000, 1000, 10_000])
+})
