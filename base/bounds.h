@@ -171,10 +171,14 @@ enum {
     BOUND_EDITS = 1024,
     /* HTTP API. */
     BOUND_HTTP_CONNECTIONS = 4096,
-    /* Descriptors that clients leave for files, members and handshakes. Connections to targets,
-     * whose idle ones can exceed their share, also leave some for clients. */
-    BOUND_FILES_LEFT_BY_CLIENTS = 32 + BOUND_HANDSHAKES,
-    BOUND_FILES_LEFT_BY_TARGETS = BOUND_FILES_LEFT_BY_CLIENTS + 32,
+    /* So many connections are read beyond the limit. Probes and metrics among them are answered,
+     * and the others get 503. */
+    BOUND_SPARE_CONNECTIONS = 32,
+    /* The last descriptors are for files, members and handshakes. Before them come some for probes,
+     * and some for clients: a request to a target has several sockets while it connects. */
+    BOUND_FILES_LEFT_BY_PROBES = 32 + BOUND_HANDSHAKES,
+    BOUND_FILES_LEFT_BY_CLIENTS = BOUND_FILES_LEFT_BY_PROBES + BOUND_SPARE_CONNECTIONS / 2,
+    BOUND_FILES_LEFT_BY_TARGETS = BOUND_FILES_LEFT_BY_PROBES + BOUND_SPARE_CONNECTIONS,
     BOUND_HTTP2_STREAMS = 1024, /* Of one connection. */
     /* Requests of one HTTP/2 connection that are not answered, those included that were reset. A
      * client may give all its streams up for new ones once. */

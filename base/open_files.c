@@ -1,17 +1,11 @@
 #include "base/open_files.h"
 
-#include <errno.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
-/* A new descriptor has the lowest free number, so nothing needs counting. */
-int open_files_leave(int descriptor, uint32_t count)
+uint64_t open_files_above(int descriptor)
 {
     struct rlimit limit;
-    if (descriptor < 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
-        (rlim_t)descriptor + count < limit.rlim_cur)
-        return descriptor;
-    close(descriptor);
-    errno = EMFILE;
-    return -1;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return UINT64_MAX;
+    return (rlim_t)descriptor < limit.rlim_cur ? limit.rlim_cur - (rlim_t)descriptor - 1 : 0;
 }

@@ -1,12 +1,12 @@
-/* open_files.h - keeps the last descriptors free of connections, since a node stops if its log
- * cannot open a file. Thread: any. */
+/* open_files.h - how near a descriptor is to the limit of open files. Connections leave the last ones
+ * free, since a node stops if its log cannot open a file. Thread: any. */
 #ifndef POSTOFFICE_BASE_OPEN_FILES_H
 #define POSTOFFICE_BASE_OPEN_FILES_H
 
 #include <stdint.h>
 
-/* Returns a new `descriptor`, unless it is among the last `count` below the limit of open files:
- * then closes it, and returns -1 with errno EMFILE. A negative one is returned as it is. */
-int open_files_leave(int descriptor, uint32_t count);
+/* Returns how many numbers lie between a descriptor and the limit. A new descriptor has the lowest
+ * free number, so at most that many are free. */
+uint64_t open_files_above(int descriptor);
 
 #endif

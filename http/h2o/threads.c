@@ -1,5 +1,6 @@
 #include "http/h2o/threads.h"
 
+#include "base/clock.h"
 #include "base/logger.h"
 #include "http/h2o/tls.h"
 #include "http/h2o/worker.h"
@@ -157,6 +158,8 @@ void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls,
     connection->drain_fd = -1;
     connection->tls = tls_share(tls);
     connection->spare = spare;
+    if (spare)
+        threads->common.spare_ms = clock_ms();
     worker->connection_count++;
     threads->common.connection_count++;
     if (queue_push_quietly(&worker->accepted, &connection->item))

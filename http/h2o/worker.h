@@ -36,6 +36,7 @@ struct worker_common {
     atomic_size_t input_bytes; /* The last sweeps have counted these bytes. */
     atomic_size_t answer_bytes;
     atomic_bool ending;
+    _Atomic uint64_t spare_ms;    /* The last spare connection came then. */
     _Atomic uint64_t deadline_ms; /* The server must be closed by then; 0: it is open. */
 };
 

@@ -268,8 +268,9 @@ static struct sweep sweep_begin(const struct worker_common *common)
                           .answer_share =
                               share_of(common->answer_bytes, options->answers_bytes_max, count)};
     sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + FLUSH_MS;
-    /* When few connections are left, idle and slow ones are closed sooner. */
-    sweep.scarce = count > options->connections_max - options->connections_max / 8;
+    /* When few connections or descriptors are left, idle and slow ones are closed sooner. */
+    sweep.scarce = count > options->connections_max - options->connections_max / 8 ||
+                   sweep.now_ms < common->spare_ms + SCARCE_IDLE_MS;
     if (!sweep.scarce)
         return sweep;
     if (sweep.timeouts.idle_ms > SCARCE_IDLE_MS)

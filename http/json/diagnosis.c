@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 const char *cause_text(enum cause cause)
 {
@@ -162,8 +163,17 @@ static const char *behaviour(enum attempt_class class)
     }
 }
 
+static bool lacks_descriptors(const struct attempt *error)
+{
+    static const char text[] = "Too many open files";
+    return error->class == ATTEMPT_CONNECT && error->response.length > 0 &&
+           memmem(error->response.data, error->response.length, text, sizeof text - 1) != NULL;
+}
+
 static const char *remedy(const struct attempt *error)
 {
+    if (lacks_descriptors(error))
+        return "Raise the leader's limit of open files.";
     if (error->status == 401 || error->status == 403)
         return "Check the publisher's credentials.";
     if (error->status == 404 || error->status == 405 || error->class == ATTEMPT_HTTP_3XX)
@@ -201,7 +211,7 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
     diagnosis->detail = error->response;
     if (error->status != 0) {
         print(diagnosis->text, "The target answers %u%s.", error->status, consequence);
-    } else if (needs_token && error->class == ATTEMPT_CONNECT) {
+    } else if (needs_token && error->class == ATTEMPT_CONNECT && !lacks_descriptors(error)) {
         print(diagnosis->text, "The target cannot be reached, or there is no token for it%s.",
               consequence);
         diagnosis->advice = "Check the target, the token server and the credentials.";

@@ -74,7 +74,7 @@ static void log_refused(struct http_server *server, uint64_t now_ms)
     if (server->refused_count == server->refused_logged ||
         (server->refused_logged > 0 && now_ms - server->refused_logged_ms < REFUSED_LOG_MS))
         return;
-    LOG_WARN("http", "refused clients: the connection limit is reached",
+    LOG_WARN("http", "refused clients: the limit of connections or of open files is reached",
              FIELD_U64("refused", server->refused_count - server->refused_logged),
              FIELD_U64("connections_max", server->options.connections_max));
     server->refused_logged = server->refused_count;
@@ -108,13 +108,14 @@ static void on_accepted(void *context, int fd)
         uv_timer_start(&server->tick, on_tick, TICK_MS, TICK_MS);
     if (fd < 0)
         return;
-    if (count >= most + SPARE_CONNECTIONS) {
-        close(fd);
-    } else if (open_files_leave(fd, BOUND_FILES_LEFT_BY_CLIENTS) >= 0) {
-        threads_serve(server->threads, fd, server->tls, count >= most);
+    uint64_t left = open_files_above(fd);
+    if (count < most + BOUND_SPARE_CONNECTIONS && left >= BOUND_FILES_LEFT_BY_PROBES) {
+        bool spare = count >= most || left < BOUND_FILES_LEFT_BY_CLIENTS;
+        threads_serve(server->threads, fd, server->tls, spare);
         return;
     }
     server->refused_count++;
+    close(fd);
 }
 
 /* ---- The certificate ---- */

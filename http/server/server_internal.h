@@ -22,9 +22,7 @@
 #include "http/server/traffic.h"
 
 enum {
-    /* So many connections and requests are read beyond the limits. Probes and metrics among them
-     * are answered, and the others get 503. */
-    SPARE_CONNECTIONS = 32,
+    /* So many requests are read beyond the limit, as those of BOUND_SPARE_CONNECTIONS. */
     SPARE_REQUESTS = 1024,
     /* So many forwarded requests may be in progress. */
     FORWARDED_MAX = 4096,

@@ -76,6 +76,7 @@ struct node {
     struct proposer *proposer;
     struct resolver *resolver;
     struct ca_store *ca_store;
+    struct socket_share target_sockets;
     struct dispatcher *dispatcher;
     struct leadership *leadership; /* Owned by the dispatcher. */
     struct maintenance *maintenance;

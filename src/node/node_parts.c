@@ -275,12 +275,14 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
 {
     const struct settings *settings = node->settings;
     uint32_t sends_max = descriptors_share(node->settings->http_threads, SENDS_MAX);
+    socket_share_init(&node->target_sockets, descriptors_share(settings->http_threads, UINT32_MAX));
     node->resolver = resolver_new(&node->loop);
     node->ca_store = ca_store_new(settings->target_ca);
     const struct http_target_parts target = {
         .loop = &node->loop,
         .requests_max = sends_max,
         .policy = &node->policy,
+        .sockets = &node->target_sockets,
         .ca_store = node->ca_store,
         .resolver = node->resolver,
         .proxy = &node->target_proxy,
@@ -288,6 +290,7 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
     const struct pubsub_target_parts pubsub = {
         .loop = &node->loop,
         .requests_max = sends_max,
+        .sockets = &node->target_sockets,
         .ca_store = node->ca_store,
         .resolver = node->resolver,
         .proxy = &node->target_proxy,
@@ -333,6 +336,7 @@ static void make_background_parts(struct node *node, struct watermarks watermark
         .writer = node->writer,
         .watermarks = watermarks,
         .policy = &node->policy,
+        .sockets = &node->target_sockets,
         .ca_store = node->ca_store,
         .resolver = node->resolver,
         .message_bytes_max = settings->max_message_bytes,

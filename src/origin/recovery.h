@@ -13,6 +13,7 @@
 #include "src/targets/address_policy.h"
 #include "src/targets/ca_store.h"
 #include "src/targets/resolver.h"
+#include "src/targets/socket_share.h"
 #include "storage/query/catalog.h"
 
 struct recovery;
@@ -26,6 +27,7 @@ struct recovery_parts {
     struct writer *writer;
     struct watermarks watermarks;
     const struct address_policy *policy;
+    struct socket_share *sockets;
     struct ca_store *ca_store;
     struct resolver *resolver;
     size_t message_bytes_max;

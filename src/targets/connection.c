@@ -39,14 +39,16 @@ struct connection {
     uint32_t moves;
     uint32_t bucket;
     struct carried *carried;           /* NULL: it is idle. */
-    LIST_ENTRY(connection) alike_link; /* These three if it is idle. */
+    LIST_ENTRY(connection) alike_link; /* These four if it is idle. */
     TAILQ_ENTRY(connection) idle_link;
+    struct idle_socket idle;
     uint64_t idle_until_ms; /* By the loop's clock. */
 };
 
 struct connections {
     uv_loop_t *loop;
     struct tls_client *tls;
+    struct socket_share *share;
     uint32_t count_max;
     uint32_t count;
     uint32_t open_handles; /* The timers and the connections. */
@@ -90,6 +92,7 @@ static void leave_idle(struct connection *connection)
 {
     LIST_REMOVE(connection, alike_link);
     TAILQ_REMOVE(&connection->all->idle, connection, idle_link);
+    socket_share_leave_idle(connection->all->share, &connection->idle);
 }
 
 /* libuv's poll must end before its descriptor is closed. */
@@ -97,6 +100,7 @@ static void connection_close(struct connection *connection)
 {
     assert(connection->carried == NULL);
     connection->all->count--;
+    connection->all->share->count--;
     uv_close((uv_handle_t *)&connection->poll, on_handle_closed);
     if (socket_queue_bytes(connection->descriptor) == 0)
         socket_queue_drop_on_close(connection->descriptor, false);
@@ -109,6 +113,13 @@ static void connection_close(struct connection *connection)
 
 /* ---- Idle connections ---- */
 
+static void close_idle(struct idle_socket *idle)
+{
+    struct connection *connection = container_of(idle, struct connection, idle);
+    leave_idle(connection);
+    connection_close(connection);
+}
+
 static void on_idle_timer(uv_timer_t *timer)
 {
     struct connections *all = timer->data;
@@ -117,10 +128,8 @@ static void on_idle_timer(uv_timer_t *timer)
     uint64_t now_ms = uv_now(all->loop);
     TAILQ_FOREACH_SAFE(connection, &all->idle, idle_link, next)
     {
-        if (connection->idle_until_ms > now_ms)
-            continue;
-        leave_idle(connection);
-        connection_close(connection);
+        if (connection->idle_until_ms <= now_ms)
+            close_idle(&connection->idle);
     }
     if (!TAILQ_EMPTY(&all->idle))
         uv_timer_start(timer, on_idle_timer, IDLE_CHECK_MS, 0);
@@ -133,6 +142,7 @@ static void enter_idle(struct connection *connection, uint32_t idle_ms)
     watch(connection, UV_READABLE);
     LIST_INSERT_HEAD(&all->alike[connection->bucket], connection, alike_link);
     TAILQ_INSERT_TAIL(&all->idle, connection, idle_link);
+    socket_share_enter_idle(all->share, &connection->idle, close_idle);
     if (!uv_is_active((uv_handle_t *)&all->idle_timer))
         uv_timer_start(&all->idle_timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
@@ -406,8 +416,7 @@ static bool read_answer(struct connection *connection)
     if (got == READ_WAITS)
         return false;
     if (carried == NULL) { /* The target closes it, or says something unasked. */
-        leave_idle(connection);
-        connection_close(connection);
+        close_idle(&connection->idle);
         return false;
     }
     if (got <= 0) {
@@ -569,10 +578,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
 static void drop_oldest(struct connections *all)
 {
     struct connection *oldest = TAILQ_FIRST(&all->idle);
-    if (all->count < all->count_max || oldest == NULL)
-        return;
-    leave_idle(oldest);
-    connection_close(oldest);
+    if (all->count >= all->count_max && oldest != NULL)
+        close_idle(&oldest->idle);
 }
 
 bool connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
@@ -596,6 +603,7 @@ bool connections_add(struct connections *all, int descriptor, const struct conne
     connection->poll.data = all;
     all->open_handles++;
     all->count++;
+    all->share->count++;
     join(connection, carried);
     if (goal->secure) {
         connection->tls =
@@ -612,11 +620,12 @@ bool connections_add(struct connections *all, int descriptor, const struct conne
 /* ---- Life ---- */
 
 struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
-                                    struct ca_store *ca_store)
+                                    struct socket_share *share, struct ca_store *ca_store)
 {
     struct connections *all = memory_new_zeroed(1, sizeof *all);
     all->loop = loop;
     all->count_max = connections_max;
+    all->share = share;
     all->tls = tls_client_new(ca_store);
     TAILQ_INIT(&all->idle);
     timeouts_init(&all->timeouts, loop, on_timeout);
@@ -632,10 +641,8 @@ void connections_close(struct connections *all, void (*closed)(void *context), v
     struct connection *connection;
     all->closed = closed;
     all->closed_context = context;
-    while ((connection = TAILQ_FIRST(&all->idle)) != NULL) {
-        leave_idle(connection);
-        connection_close(connection);
-    }
+    while ((connection = TAILQ_FIRST(&all->idle)) != NULL)
+        close_idle(&connection->idle);
     assert(all->count == 0);
     uv_close((uv_handle_t *)&all->timeouts.timer, on_handle_closed);
     uv_close((uv_handle_t *)&all->idle_timer, on_handle_closed);

@@ -23,6 +23,7 @@
 #include "base/timer_heap.h"
 #include "ca_store.h"
 #include "http/wire/response.h"
+#include "socket_share.h"
 
 #include <curl/curl.h>
 #include <uv.h>
@@ -84,7 +85,7 @@ struct carried {
 
 /* `connections_max` counts idle and busy ones. */
 struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
-                                    struct ca_store *ca_store);
+                                    struct socket_share *share, struct ca_store *ca_store);
 /* Closes all connections and frees the struct, then calls closed(). Nothing may be carried. */
 void connections_close(struct connections *all, void (*closed)(void *context), void *context);
 

@@ -1,9 +1,7 @@
 #include "curl_loop_internal.h"
 
-#include "base/bounds.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "base/open_files.h"
 #include "base/turn.h"
 
 #include <fcntl.h>
@@ -23,6 +21,7 @@ void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
     /* A transfer that libcurl cannot go on with is ended by its timer. */
     (void)curl_multi_socket_action(loop->multi, descriptor, events, &running);
     curl_sockets_continue_refused(loop);
+    socket_share_trim(loop->share);
     loop->may_have_finished = true;
     loop->used_us += clock_us() - began_us;
 }
@@ -177,7 +176,7 @@ int curl_loop_take_socket(struct curl_transfer *transfer)
     curl_loop_connected(transfer, address);
     int taken = connected == CURL_SOCKET_BAD ? -1 : fcntl(connected, F_DUPFD_CLOEXEC, 0);
     curl_loop_remove(transfer);
-    return open_files_leave(taken, BOUND_FILES_LEFT_BY_TARGETS);
+    return socket_share_admit(transfer->loop->share, taken);
 }
 
 void curl_loop_finish(struct curl_transfer *transfer, CURLcode code)
@@ -203,13 +202,14 @@ bool curl_loop_close_connections(struct curl_loop *loop)
     return true;
 }
 
-struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max,
+struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max, struct socket_share *share,
                                 void (*finished)(struct curl_transfer *transfer, CURLcode code))
 {
     struct curl_loop *loop = memory_new_zeroed(1, sizeof *loop);
     loop->uv = uv;
     loop->finished = finished;
     loop->connections_max = connections_max;
+    loop->share = share;
     TAILQ_INIT(&loop->waiting);
     curl_global_init(CURL_GLOBAL_DEFAULT);
     timeouts_init(&loop->timeouts, uv, on_timeout);

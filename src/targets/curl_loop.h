@@ -11,6 +11,7 @@
 #include "base/ip_address.h"
 #include "base/list.h"
 #include "base/timer_heap.h"
+#include "socket_share.h"
 
 #include <curl/curl.h>
 #include <stdbool.h>
@@ -50,7 +51,7 @@ struct curl_transfer {
 
 /* finished() is called once for each transfer, unless it was removed before. It must call
  * curl_loop_remove(). */
-struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max,
+struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max, struct socket_share *share,
                                 void (*finished)(struct curl_transfer *transfer, CURLcode code));
 
 /* Prepares a new handle for this loop, and sets its CURLOPT_PRIVATE to the transfer. `easy` and

@@ -10,6 +10,7 @@ struct curl_loop {
     uv_loop_t *uv;
     CURLM *multi;
     long connections_max;
+    struct socket_share *share;
     uint32_t running;         /* Transfers that libcurl has. */
     struct timeouts timeouts; /* Of the transfers. */
     uv_timer_t timer;         /* Set by libcurl. */

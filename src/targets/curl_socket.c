@@ -1,9 +1,7 @@
 /* The sockets of a curl_loop: each is registered with libuv, from its opening to its closing. */
 #include "curl_loop_internal.h"
 
-#include "base/bounds.h"
 #include "base/memory.h"
-#include "base/open_files.h"
 #include "socket_queue.h"
 
 #include <errno.h>
@@ -35,6 +33,7 @@ struct curl_socket {
     struct curl_transfer *user; /* Of a connected one; NULL: none. */
     struct ip_address peer;
     uint64_t idle_until_ms; /* By the loop's clock; 0: it is in use. */
+    struct idle_socket idle;
     bool is_shut_down;
 };
 
@@ -51,6 +50,7 @@ static bool is_open(const struct curl_socket *socket)
 
 static void socket_unregister(struct curl_socket *socket);
 static void set_idle(struct curl_socket *socket, const struct curl_transfer *last);
+static void offer(struct curl_socket *socket);
 
 /* ---- Refused connections ---- */
 
@@ -163,6 +163,7 @@ void curl_sockets_forget(struct curl_transfer *transfer)
     if (!socket->has_poll) /* The response came so soon that libcurl never waited. */
         set_idle(socket, transfer);
     clear_user(socket);
+    offer(socket);
 }
 
 /* ---- Events ---- */
@@ -235,6 +236,29 @@ static void on_event(uv_poll_t *poll, int status, int events)
 
 /* libcurl has no function that closes one connection, but notices at its next transfer that one was
  * shut down. When all are, and there is no next transfer, they are closed together. */
+static void shut_down(struct curl_socket *socket)
+{
+    socket_share_leave_idle(socket->loop->share, &socket->idle);
+    shutdown(socket->descriptor, SHUT_RDWR);
+    socket->idle_until_ms = 0;
+    socket->is_shut_down = true;
+}
+
+/* The descriptor is needed now, so the others go with it if libcurl is not using any. */
+static void close_idle(struct idle_socket *idle)
+{
+    struct curl_socket *socket = container_of(idle, struct curl_socket, idle);
+    shut_down(socket);
+    (void)curl_loop_close_connections(socket->loop);
+}
+
+/* Lets the share close an idle connection, once its transfer is done with it. */
+static void offer(struct curl_socket *socket)
+{
+    if (socket->idle_until_ms != 0 && socket->user == NULL && socket->connects == NULL)
+        socket_share_enter_idle(socket->loop->share, &socket->idle, close_idle);
+}
+
 static void on_idle_timer(uv_timer_t *timer)
 {
     struct curl_loop *loop = timer->data;
@@ -244,13 +268,10 @@ static void on_idle_timer(uv_timer_t *timer)
     bool some_shut_down = false;
     LIST_FOREACH(socket, &loop->sockets, link)
     {
-        if (socket->idle_until_ms > now_ms) {
+        if (socket->idle_until_ms > now_ms)
             some_idle = true;
-        } else if (socket->idle_until_ms != 0) {
-            shutdown(socket->descriptor, SHUT_RDWR);
-            socket->idle_until_ms = 0;
-            socket->is_shut_down = true;
-        }
+        else if (socket->idle_until_ms != 0)
+            shut_down(socket);
         some_shut_down |= socket->is_shut_down;
     }
     if (some_idle || (some_shut_down && !curl_loop_close_connections(loop)))
@@ -262,6 +283,7 @@ static void set_idle(struct curl_socket *socket, const struct curl_transfer *las
     struct curl_loop *loop = socket->loop;
     socket->wanted = 0;
     socket->idle_until_ms = uv_now(loop->uv) + (last == NULL ? 0 : last->idle_ms_max) + 1;
+    offer(socket);
     if (!loop->closing && !uv_is_active((uv_handle_t *)&loop->idle_timer))
         uv_timer_start(&loop->idle_timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
@@ -275,6 +297,7 @@ static struct curl_socket *socket_register(struct curl_loop *loop, curl_socket_t
     socket->loop = loop;
     socket->descriptor = descriptor;
     socket->is_connection = is_connection;
+    loop->share->count++;
     LIST_INSERT_HEAD(&loop->sockets, socket, link);
     table_set(&loop->sockets_by_descriptor, (uint32_t)descriptor, socket);
     return socket;
@@ -292,6 +315,8 @@ static void socket_unregister(struct curl_socket *socket)
 {
     clear_connecting(socket);
     clear_user(socket);
+    socket_share_leave_idle(socket->loop->share, &socket->idle);
+    socket->loop->share->count--;
     LIST_REMOVE(socket, link);
     table_set(&socket->loop->sockets_by_descriptor, (uint32_t)socket->descriptor, NULL);
     if (socket->has_poll)
@@ -329,6 +354,7 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
         socket = socket_register(loop, descriptor, false);
     if (what != CURL_POLL_OUT || socket->connects == NULL)
         set_user(socket, curl_transfer_of(easy));
+    socket_share_leave_idle(loop->share, &socket->idle);
     socket->idle_until_ms = 0;
     socket->wanted = 0;
     if (what == CURL_POLL_IN || what == CURL_POLL_INOUT)
@@ -349,7 +375,7 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =
         socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-    descriptor = open_files_leave(descriptor, BOUND_FILES_LEFT_BY_TARGETS);
+    descriptor = socket_share_admit(transfer->loop->share, descriptor);
     if (descriptor < 0) {
         transfer->socket_error = errno;
         return CURL_SOCKET_BAD;

@@ -453,15 +453,17 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
     http->target.close = http_target_close;
     http->parts = *parts;
     http->signer = signer_new();
-    http->rules = (struct http_rules){
-        .context = http,
-        .refuses = refuses,
-        .allows = allows,
-        .connections = connections_new(parts->loop, parts->requests_max, parts->ca_store),
-        .ca_store = parts->ca_store,
-        .http2_targets = &http->http2_targets,
-        .proxy = parts->proxy};
-    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max, http_call_finished);
+    http->rules =
+        (struct http_rules){.context = http,
+                            .refuses = refuses,
+                            .allows = allows,
+                            .connections = connections_new(parts->loop, parts->requests_max,
+                                                           parts->sockets, parts->ca_store),
+                            .ca_store = parts->ca_store,
+                            .http2_targets = &http->http2_targets,
+                            .proxy = parts->proxy};
+    http->loop =
+        curl_loop_new(parts->loop, (long)parts->requests_max, parts->sockets, http_call_finished);
     const struct oauth_tokens_parts tokens = {.loop = parts->loop,
                                               .calls = http->loop,
                                               .resolver = parts->resolver,

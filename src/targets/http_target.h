@@ -7,6 +7,7 @@
 #include "address_policy.h"
 #include "ca_store.h"
 #include "resolver.h"
+#include "socket_share.h"
 #include "src/delivery/target.h"
 #include "target_proxy.h"
 
@@ -15,6 +16,7 @@ struct http_target_parts {
     uv_loop_t *loop;
     uint32_t requests_max;               /* In flight at once. */
     const struct address_policy *policy; /* May change. */
+    struct socket_share *sockets;
     struct ca_store *ca_store;
     struct resolver *resolver;
     const struct target_proxy *proxy; /* NULL: none. May change. */

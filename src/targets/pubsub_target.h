@@ -16,6 +16,7 @@
 
 #include "ca_store.h"
 #include "resolver.h"
+#include "socket_share.h"
 #include "src/delivery/target.h"
 #include "target_proxy.h"
 
@@ -25,6 +26,7 @@
 struct pubsub_target_parts {
     uv_loop_t *loop;
     uint32_t requests_max; /* In flight at once. */
+    struct socket_share *sockets;
     struct ca_store *ca_store;
     struct resolver *resolver;
     const struct target_proxy *proxy; /* NULL: none. May change. */

@@ -145,6 +145,7 @@ static void receiver_close(struct receiver *receiver)
 struct sender {
     uv_loop_t loop;
     struct address_policy policy;
+    struct socket_share sockets;
     struct ca_store *ca_store;
     struct resolver *resolver;
     struct delivery_target *target;
@@ -183,8 +184,10 @@ static void sender_open(struct sender *sender, struct receiver *receiver)
     receiver_open(receiver);
     assert_int_equal(uv_loop_init(&sender->loop), 0);
     sender->resolver = resolver_new(&sender->loop);
+    socket_share_init(&sender->sockets, 16);
     const struct http_target_parts parts = {.loop = &sender->loop,
                                             .requests_max = 16,
+                                            .sockets = &sender->sockets,
                                             .policy = &sender->policy,
                                             .ca_store = sender->ca_store,
                                             .resolver = sender->resolver};

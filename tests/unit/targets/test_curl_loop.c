@@ -22,6 +22,7 @@ enum {
 struct crowd {
     uv_loop_t loop;
     struct curl_loop *curl;
+    struct socket_share sockets;
     struct curl_transfer transfers[REQUESTS];
     uv_check_t check;
     unsigned turns;
@@ -104,7 +105,8 @@ static int open_crowd(void **state)
     (void)state;
     crowd = (struct crowd){.finished = 0};
     uv_loop_init(&crowd.loop);
-    crowd.curl = curl_loop_new(&crowd.loop, REQUESTS, on_finished);
+    socket_share_init(&crowd.sockets, REQUESTS);
+    crowd.curl = curl_loop_new(&crowd.loop, REQUESTS, &crowd.sockets, on_finished);
     uv_check_init(&crowd.loop, &crowd.check);
     uv_check_start(&crowd.check, on_check);
     listen_here();
