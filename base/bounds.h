@@ -174,8 +174,8 @@ enum {
     /* So many connections are read beyond the limit. Probes and metrics among them are answered,
      * and the others get 503. */
     BOUND_SPARE_CONNECTIONS = 32,
-    /* The last descriptors are for files, members and handshakes. Before them come some for probes,
-     * and some for clients: a request to a target has several sockets while it connects. */
+    /* So many descriptors below the limit of open files are left free. Probes leave them for files,
+     * members and handshakes; clients also for probes; targets also for clients. */
     BOUND_FILES_LEFT_BY_PROBES = 32 + BOUND_HANDSHAKES,
     BOUND_FILES_LEFT_BY_CLIENTS = BOUND_FILES_LEFT_BY_PROBES + BOUND_SPARE_CONNECTIONS / 2,
     BOUND_FILES_LEFT_BY_TARGETS = BOUND_FILES_LEFT_BY_PROBES + BOUND_SPARE_CONNECTIONS,

@@ -5,7 +5,7 @@ slow_suites=(analyzer builds blackbox weather released manifests newest release 
 # What must behave the same with every version of the libraries.
 of_libraries=(tests/blackbox/test_{delivery,failures,connections,kept_connections,names}.py
     tests/blackbox/test_{target_proxy,https_targets,client_certificates,http2,tls}.py
-    tests/blackbox/test_{cluster,cluster_tls}.py)
+    tests/blackbox/test_{cluster,cluster_tls,open_files}.py)
 
 # Prints the folder that has these packages of conda-forge.
 from_conda() { # $1: a name for it, then the packages

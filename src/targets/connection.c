@@ -113,11 +113,16 @@ static void connection_close(struct connection *connection)
 
 /* ---- Idle connections ---- */
 
-static void close_idle(struct idle_socket *idle)
+static void close_idle(struct connection *connection)
 {
-    struct connection *connection = container_of(idle, struct connection, idle);
     leave_idle(connection);
     connection_close(connection);
+}
+
+static void yield(struct idle_socket *idle, bool at_once)
+{
+    (void)at_once;
+    close_idle(container_of(idle, struct connection, idle));
 }
 
 static void on_idle_timer(uv_timer_t *timer)
@@ -129,7 +134,7 @@ static void on_idle_timer(uv_timer_t *timer)
     TAILQ_FOREACH_SAFE(connection, &all->idle, idle_link, next)
     {
         if (connection->idle_until_ms <= now_ms)
-            close_idle(&connection->idle);
+            close_idle(connection);
     }
     if (!TAILQ_EMPTY(&all->idle))
         uv_timer_start(timer, on_idle_timer, IDLE_CHECK_MS, 0);
@@ -142,7 +147,7 @@ static void enter_idle(struct connection *connection, uint32_t idle_ms)
     watch(connection, UV_READABLE);
     LIST_INSERT_HEAD(&all->alike[connection->bucket], connection, alike_link);
     TAILQ_INSERT_TAIL(&all->idle, connection, idle_link);
-    socket_share_enter_idle(all->share, &connection->idle, close_idle);
+    socket_share_enter_idle(all->share, &connection->idle, yield);
     if (!uv_is_active((uv_handle_t *)&all->idle_timer))
         uv_timer_start(&all->idle_timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
@@ -416,7 +421,7 @@ static bool read_answer(struct connection *connection)
     if (got == READ_WAITS)
         return false;
     if (carried == NULL) { /* The target closes it, or says something unasked. */
-        close_idle(&connection->idle);
+        close_idle(connection);
         return false;
     }
     if (got <= 0) {
@@ -579,7 +584,7 @@ static void drop_oldest(struct connections *all)
 {
     struct connection *oldest = TAILQ_FIRST(&all->idle);
     if (all->count >= all->count_max && oldest != NULL)
-        close_idle(&oldest->idle);
+        close_idle(oldest);
 }
 
 bool connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
@@ -642,7 +647,7 @@ void connections_close(struct connections *all, void (*closed)(void *context), v
     all->closed = closed;
     all->closed_context = context;
     while ((connection = TAILQ_FIRST(&all->idle)) != NULL)
-        close_idle(&connection->idle);
+        close_idle(connection);
     assert(all->count == 0);
     uv_close((uv_handle_t *)&all->timeouts.timer, on_handle_closed);
     uv_close((uv_handle_t *)&all->idle_timer, on_handle_closed);

@@ -241,22 +241,26 @@ static void shut_down(struct curl_socket *socket)
     socket_share_leave_idle(socket->loop->share, &socket->idle);
     shutdown(socket->descriptor, SHUT_RDWR);
     socket->idle_until_ms = 0;
+    if (!socket->is_shut_down)
+        socket->loop->share->closing_count++;
     socket->is_shut_down = true;
 }
 
-/* The descriptor is needed now, so the others go with it if libcurl is not using any. */
-static void close_idle(struct idle_socket *idle)
+/* While a transfer runs, no descriptor is freed before the next one starts. */
+static void yield(struct idle_socket *idle, bool at_once)
 {
     struct curl_socket *socket = container_of(idle, struct curl_socket, idle);
     shut_down(socket);
-    (void)curl_loop_close_connections(socket->loop);
+    if (at_once)
+        (void)curl_loop_close_connections(socket->loop);
 }
 
 /* Lets the share close an idle connection, once its transfer is done with it. */
 static void offer(struct curl_socket *socket)
 {
-    if (socket->idle_until_ms != 0 && socket->user == NULL && socket->connects == NULL)
-        socket_share_enter_idle(socket->loop->share, &socket->idle, close_idle);
+    if (socket->idle_until_ms != 0 && !socket->is_shut_down && socket->user == NULL &&
+        socket->connects == NULL)
+        socket_share_enter_idle(socket->loop->share, &socket->idle, yield);
 }
 
 static void on_idle_timer(uv_timer_t *timer)
@@ -317,6 +321,8 @@ static void socket_unregister(struct curl_socket *socket)
     clear_user(socket);
     socket_share_leave_idle(socket->loop->share, &socket->idle);
     socket->loop->share->count--;
+    if (socket->is_shut_down)
+        socket->loop->share->closing_count--;
     LIST_REMOVE(socket, link);
     table_set(&socket->loop->sockets_by_descriptor, (uint32_t)socket->descriptor, NULL);
     if (socket->has_poll)
@@ -366,11 +372,24 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
     return set_poll(socket, socket->wanted) == 0 ? 0 : fail_transfer(easy, descriptor);
 }
 
+static bool is_connecting(const struct curl_transfer *transfer)
+{
+    const struct curl_socket *socket;
+    LIST_FOREACH(socket, &transfer->connecting, connecting_link)
+    {
+        if (is_open(socket))
+            return true;
+    }
+    return false;
+}
+
 static curl_socket_t open_socket(void *argument, curlsocktype purpose,
                                  struct curl_sockaddr *address)
 {
     struct curl_transfer *transfer = argument;
     (void)purpose;
+    if (!socket_share_allows_more_attempts(transfer->loop->share) && is_connecting(transfer))
+        return CURL_SOCKET_BAD;
     if (!transfer->allows(transfer, &address->addr))
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =

@@ -7,6 +7,9 @@
 #include <stddef.h>
 #include <unistd.h>
 
+/* So many requests start between two trims (curl_loop.c). */
+enum { NEAR_THE_LIMIT = 16 };
+
 void socket_share_init(struct socket_share *share, uint32_t count_max)
 {
     *share = (struct socket_share){.count_max = count_max};
@@ -15,37 +18,55 @@ void socket_share_init(struct socket_share *share, uint32_t count_max)
 
 int socket_share_admit(struct socket_share *share, int descriptor)
 {
-    if (descriptor < 0 || open_files_above(descriptor) >= BOUND_FILES_LEFT_BY_TARGETS)
+    if (descriptor < 0)
         return descriptor;
-    share->has_refused = true;
+    uint64_t left = open_files_above(descriptor);
+    if (left < BOUND_FILES_LEFT_BY_TARGETS + NEAR_THE_LIMIT)
+        share->wanted_count++;
+    if (left >= BOUND_FILES_LEFT_BY_TARGETS)
+        return descriptor;
     close(descriptor);
     errno = EMFILE;
     return -1;
 }
 
+/* Silent targets leave a quarter to the others, as in the scheduler. */
+bool socket_share_allows_more_attempts(const struct socket_share *share)
+{
+    uint32_t busy = share->count - share->idle_count - share->closing_count;
+    return busy < share->count_max - share->count_max / 4;
+}
+
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,
-                             void (*close)(struct idle_socket *socket))
+                             idle_socket_close close)
 {
     socket_share_leave_idle(share, socket);
     socket->close = close;
     TAILQ_INSERT_TAIL(&share->idle, socket, link);
+    share->idle_count++;
 }
 
 void socket_share_leave_idle(struct socket_share *share, struct idle_socket *socket)
 {
-    if (socket->close != NULL)
-        TAILQ_REMOVE(&share->idle, socket, link);
+    if (socket->close == NULL)
+        return;
     socket->close = NULL;
+    TAILQ_REMOVE(&share->idle, socket, link);
+    share->idle_count--;
 }
 
 void socket_share_trim(struct socket_share *share)
 {
-    uint32_t most = share->has_refused ? 0 : share->count_max;
-    struct idle_socket *oldest;
-    share->has_refused = false;
-    while (share->count > most && (oldest = TAILQ_FIRST(&share->idle)) != NULL) {
-        void (*close_idle)(struct idle_socket *) = oldest->close;
+    bool at_once =
+        share->wanted_count > 0 || share->count > share->count_max + share->count_max / 8;
+    uint32_t most = share->count > share->wanted_count ? share->count - share->wanted_count : 0;
+    if (most > share->count_max)
+        most = share->count_max;
+    share->wanted_count = 0;
+    while (share->count - (at_once ? 0 : share->closing_count) > most && share->idle_count > 0) {
+        struct idle_socket *oldest = TAILQ_FIRST(&share->idle);
+        idle_socket_close close_idle = oldest->close;
         socket_share_leave_idle(share, oldest);
-        close_idle(oldest);
+        close_idle(oldest, at_once);
     }
 }

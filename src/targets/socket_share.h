@@ -1,7 +1,11 @@
 /* socket_share.h - one limit for the sockets to all targets, whichever pool keeps them.
  *
- * The scheduler limits those that are in use. Beyond the limit, the connections that have been idle
- * for longest are closed.
+ * The scheduler limits requests, and so their first sockets. This limits the rest: further attempts
+ * of a request that connects, and idle connections, of which the oldest are closed first.
+ *
+ * libcurl frees the descriptor of a single connection only at a later transfer. Such "closing"
+ * sockets may exceed the limit by an eighth. Beyond that, or near the limit of open files, a pool is
+ * asked for its descriptors at once, which may cost it all its connections.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_SOCKET_SHARE_H
 #define POSTOFFICE_TARGETS_SOCKET_SHARE_H
@@ -11,32 +15,42 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct idle_socket;
+typedef void (*idle_socket_close)(struct idle_socket *socket, bool at_once);
+
 /* A connection embeds it, zeroed at first. */
 struct idle_socket {
     TAILQ_ENTRY(idle_socket) link;
-    void (*close)(struct idle_socket *socket); /* NULL: it is not idle. */
+    idle_socket_close close; /* NULL: it is not idle. */
 };
 
 struct socket_share {
-    uint32_t count; /* Of open sockets; their pools count them. */
+    /* The pools keep these two. */
+    uint32_t count;         /* All open sockets. */
+    uint32_t closing_count; /* Those that are shut down. */
+
+    /* Private. */
     uint32_t count_max;
-    bool has_refused;               /* Since the last trim. */
+    uint32_t idle_count;
+    uint32_t wanted_count;          /* Sockets opened near the limit since the last trim. */
     TAILQ_HEAD(, idle_socket) idle; /* The last used one last. */
 };
 
 void socket_share_init(struct socket_share *share, uint32_t count_max);
 
-/* Returns a new `descriptor`, unless it is one of those that targets must leave: then closes it, and
- * returns -1 with errno EMFILE. A negative one is returned as it is. */
+/* Returns a new `descriptor`, unless it is one of those that targets must leave: then closes it,
+ * and returns -1 with errno EMFILE. A negative one is returned as it is. */
 int socket_share_admit(struct socket_share *share, int descriptor);
+/* Returns whether a request may try another address while an attempt is in progress. */
+bool socket_share_allows_more_attempts(const struct socket_share *share);
 
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,
-                             void (*close)(struct idle_socket *socket));
+                             idle_socket_close close);
 /* Does nothing if it is not idle. */
 void socket_share_leave_idle(struct socket_share *share, struct idle_socket *socket);
 
-/* Closes idle connections beyond the limit, or all after a refusal. Must not be called from a
- * callback of libcurl. */
+/* Closes idle connections beyond the limit, and one for each socket that was opened near the limit
+ * of open files. Must not be called from a callback of libcurl. */
 void socket_share_trim(struct socket_share *share);
 
 #endif

@@ -9,7 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from node import PATIENCE, Node, wait_until
+from dark import silent_port
+from name_server import NameServer, why_not
+from node import PATIENCE, Node, free_port, wait_until
 from receiver import Reply
 from test_pubsub import level_reached
 
@@ -87,7 +89,40 @@ def test_idle_connections_of_one_kind_of_target_yield_to_another(new_node, new_r
             for publisher in made:
                 node.wait_backlog(publisher)
                 assert node.publisher_state(publisher)["last_error"] is None
-        assert len(descriptors(node)) - before <= 152 + FEW
+        assert len(descriptors(node)) - before <= 152 + 152 // 8 + FEW
+
+
+def test_silent_targets_with_two_addresses_leave_descriptors_to_others(new_receiver, request):
+    """Their 110 requests would have 220 sockets, and targets have 152."""
+    if (reason := why_not()) is not None:
+        pytest.skip(f"no mount namespace here: {reason}")
+    healthy = new_receiver(lambda _: Reply(headers={"connection": "close"}))
+    server = NameServer(ttl=60)
+    request.addfinalizer(server.close)
+    server.addresses["dark.test"] = ["::1", "127.0.0.1"]
+    node = server.make()
+    request.addfinalizer(node.remove)
+    request.addfinalizer(node.close)
+    node.prefix += ["prlimit", "--nofile=512"]
+    node.start()
+    node.topic()
+    node.topic("dark")
+    publisher = node.publisher(healthy.url)["id"]
+    port = free_port()
+    with silent_port("::1", port), silent_port("127.0.0.1", port):
+        url = f"http://dark.test:{port}/"
+        dark = [node.publisher(f"{url}{n}", "dark", seconds_timeout=3)["id"] for n in range(110)]
+        counts = [len(descriptors(node))]
+        node.publish(1, "dark")
+
+        def have_failed():
+            counts.append(len(descriptors(node)))
+            healthy.wait_messages([node.publish(1)["id"]])
+            return node.publisher_state(dark[-1])["last_error"]
+
+        assert "no answer" in wait_until(have_failed, "they time out")["text"]
+    assert max(counts) - counts[0] <= 152
+    assert node.publisher_state(publisher)["last_error"] is None
 
 
 def test_clients_leave_descriptors_for_probes_and_the_log(node):
