@@ -30,6 +30,7 @@ struct curl_socket {
     int wanted;                     /* Events that libcurl wants now. */
     struct curl_transfer *connects; /* For this one; NULL: it is connected. */
     LIST_ENTRY(curl_socket) connecting_link;
+    bool is_extra;              /* It connects beside another one. */
     struct curl_transfer *user; /* Of a connected one; NULL: none. */
     struct ip_address peer;
     uint64_t idle_until_ms; /* By the loop's clock; 0: it is in use. */
@@ -82,9 +83,13 @@ void curl_sockets_continue_refused(struct curl_loop *loop)
     }
 }
 
-static void set_connecting(struct curl_socket *socket, struct curl_transfer *transfer)
+static void set_connecting(struct curl_socket *socket, struct curl_transfer *transfer,
+                           bool is_extra)
 {
     socket->connects = transfer;
+    socket->is_extra = is_extra;
+    if (is_extra)
+        socket->loop->share->extra_count++;
     LIST_INSERT_HEAD(&transfer->connecting, socket, connecting_link);
 }
 
@@ -92,7 +97,10 @@ static void clear_connecting(struct curl_socket *socket)
 {
     if (socket->connects != NULL)
         LIST_REMOVE(socket, connecting_link);
+    if (socket->is_extra)
+        socket->loop->share->extra_count--;
     socket->connects = NULL;
+    socket->is_extra = false;
 }
 
 /* ---- The connection of a transfer ---- */
@@ -388,8 +396,11 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
 {
     struct curl_transfer *transfer = argument;
     (void)purpose;
-    if (!socket_share_allows_more_attempts(transfer->loop->share) && is_connecting(transfer))
+    bool is_extra = is_connecting(transfer);
+    if (is_extra && !socket_share_allows_extra(transfer->loop->share)) {
+        transfer->has_skipped = true;
         return CURL_SOCKET_BAD;
+    }
     if (!transfer->allows(transfer, &address->addr))
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =
@@ -409,7 +420,7 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     made->inode = inode_of(descriptor);
     made->wanted = wanted;
     (void)ip_address_of_socket(&address->addr, &made->peer, NULL);
-    set_connecting(made, transfer);
+    set_connecting(made, transfer, is_extra);
     if (wanted != 0)
         (void)set_poll(made, wanted); /* Otherwise the transfer times out. */
     return descriptor;

@@ -10,9 +10,11 @@
 /* So many requests start between two trims (curl_loop.c). */
 enum { NEAR_THE_LIMIT = 16 };
 
-void socket_share_init(struct socket_share *share, uint32_t count_max)
+void socket_share_init(struct socket_share *share, uint32_t count_max, uint32_t requests_max)
 {
-    *share = (struct socket_share){.count_max = count_max};
+    /* Silent targets get three quarters of the requests, so an eighth is left for others. */
+    uint32_t extra_max = count_max - requests_max + requests_max / 8;
+    *share = (struct socket_share){.count_max = count_max, .extra_max = extra_max};
     TAILQ_INIT(&share->idle);
 }
 
@@ -30,11 +32,9 @@ int socket_share_admit(struct socket_share *share, int descriptor)
     return -1;
 }
 
-/* Silent targets leave a quarter to the others, as in the scheduler. */
-bool socket_share_allows_more_attempts(const struct socket_share *share)
+bool socket_share_allows_extra(const struct socket_share *share)
 {
-    uint32_t busy = share->count - share->idle_count - share->closing_count;
-    return busy < share->count_max - share->count_max / 4;
+    return share->extra_count < share->extra_max;
 }
 
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,
@@ -43,7 +43,6 @@ void socket_share_enter_idle(struct socket_share *share, struct idle_socket *soc
     socket_share_leave_idle(share, socket);
     socket->close = close;
     TAILQ_INSERT_TAIL(&share->idle, socket, link);
-    share->idle_count++;
 }
 
 void socket_share_leave_idle(struct socket_share *share, struct idle_socket *socket)
@@ -52,7 +51,6 @@ void socket_share_leave_idle(struct socket_share *share, struct idle_socket *soc
         return;
     socket->close = NULL;
     TAILQ_REMOVE(&share->idle, socket, link);
-    share->idle_count--;
 }
 
 void socket_share_trim(struct socket_share *share)
@@ -63,7 +61,8 @@ void socket_share_trim(struct socket_share *share)
     if (most > share->count_max)
         most = share->count_max;
     share->wanted_count = 0;
-    while (share->count - (at_once ? 0 : share->closing_count) > most && share->idle_count > 0) {
+    while (share->count - (at_once ? 0 : share->closing_count) > most &&
+           !TAILQ_EMPTY(&share->idle)) {
         struct idle_socket *oldest = TAILQ_FIRST(&share->idle);
         idle_socket_close close_idle = oldest->close;
         socket_share_leave_idle(share, oldest);

@@ -1,7 +1,8 @@
 /* socket_share.h - one limit for the sockets to all targets, whichever pool keeps them.
  *
- * The scheduler limits requests, and so their first sockets. This limits the rest: further attempts
- * of a request that connects, and idle connections, of which the oldest are closed first.
+ * The scheduler limits requests, and so their first sockets. This limits the rest: "extra" sockets,
+ * with which a request tries more addresses while it waits for one, and idle connections, of which
+ * the oldest are closed first.
  *
  * libcurl frees the descriptor of a single connection only at a later transfer. Such "closing"
  * sockets may exceed the limit by an eighth. Beyond that, or near the limit of open files, a pool is
@@ -25,24 +26,25 @@ struct idle_socket {
 };
 
 struct socket_share {
-    /* The pools keep these two. */
+    /* The pools keep these three. */
     uint32_t count;         /* All open sockets. */
     uint32_t closing_count; /* Those that are shut down. */
+    uint32_t extra_count;
 
     /* Private. */
     uint32_t count_max;
-    uint32_t idle_count;
+    uint32_t extra_max;
     uint32_t wanted_count;          /* Sockets opened near the limit since the last trim. */
     TAILQ_HEAD(, idle_socket) idle; /* The last used one last. */
 };
 
-void socket_share_init(struct socket_share *share, uint32_t count_max);
+/* `requests_max` is the scheduler's limit, and at most `count_max`. */
+void socket_share_init(struct socket_share *share, uint32_t count_max, uint32_t requests_max);
 
 /* Returns a new `descriptor`, unless it is one of those that targets must leave: then closes it,
  * and returns -1 with errno EMFILE. A negative one is returned as it is. */
 int socket_share_admit(struct socket_share *share, int descriptor);
-/* Returns whether a request may try another address while an attempt is in progress. */
-bool socket_share_allows_more_attempts(const struct socket_share *share);
+bool socket_share_allows_extra(const struct socket_share *share);
 
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,
                              idle_socket_close close);

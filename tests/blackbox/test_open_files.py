@@ -12,7 +12,7 @@ import pytest
 from dark import silent_port
 from name_server import NameServer, why_not
 from node import PATIENCE, Node, free_port, wait_until
-from receiver import Reply
+from receiver import Reply, hang, ok
 from test_pubsub import level_reached
 
 FEW = 8  # Files of the log or of /proc that may be open for a moment.
@@ -92,19 +92,48 @@ def test_idle_connections_of_one_kind_of_target_yield_to_another(new_node, new_r
         assert len(descriptors(node)) - before <= 152 + 152 // 8 + FEW
 
 
-def test_silent_targets_with_two_addresses_leave_descriptors_to_others(new_receiver, request):
-    """Their 110 requests would have 220 sockets, and targets have 152."""
+@pytest.fixture
+def names():
     if (reason := why_not()) is not None:
         pytest.skip(f"no mount namespace here: {reason}")
-    healthy = new_receiver(lambda _: Reply(headers={"connection": "close"}))
-    server = NameServer(ttl=60)
-    request.addfinalizer(server.close)
-    server.addresses["dark.test"] = ["::1", "127.0.0.1"]
-    node = server.make()
-    request.addfinalizer(node.remove)
-    request.addfinalizer(node.close)
-    node.prefix += ["prlimit", "--nofile=512"]
-    node.start()
+    made = NameServer(ttl=60)
+    yield made
+    made.close()
+
+
+@pytest.fixture
+def limited(names, request):
+    """A node that asks `names`, and has 152 descriptors for targets."""
+    made = names.make()
+    request.addfinalizer(made.remove)
+    request.addfinalizer(made.close)
+    made.prefix += ["prlimit", "--nofile=512"]
+    return made.start()
+
+
+def test_a_second_address_is_tried_beside_many_slow_requests(limited, names, new_receiver):
+    slow, working = new_receiver(ok), new_receiver(ok)
+    limited.topic("slow")
+    publishers = [limited.publisher(f"{slow.url}{n}", "slow")["id"] for n in range(120)]
+    limited.publish(1, "slow")
+    for publisher in publishers:
+        limited.wait_backlog(publisher)
+    slow.behaviour = hang
+    limited.publish(2, "slow")
+    slow.wait_requests(240)
+    names.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    limited.topic()
+    with silent_port("::1", working.port):
+        publisher = limited.publisher(f"http://shop.test:{working.port}/")["id"]
+        working.wait_messages([limited.publish(1)["id"]])
+    slow.release()
+    assert limited.publisher_state(publisher)["last_error"] is None
+
+
+def test_silent_targets_with_two_addresses_leave_descriptors_to_others(limited, names, new_receiver):
+    """Their 110 requests would have 220 sockets."""
+    node, healthy = limited, new_receiver(lambda _: Reply(headers={"connection": "close"}))
+    names.addresses["dark.test"] = ["::1", "127.0.0.1"]
     node.topic()
     node.topic("dark")
     publisher = node.publisher(healthy.url)["id"]

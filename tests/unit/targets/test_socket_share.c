@@ -34,7 +34,7 @@ static void close_later(struct idle_socket *socket, bool at_once)
 
 static void fill(idle_socket_close close)
 {
-    socket_share_init(&share, MOST);
+    socket_share_init(&share, MOST, MOST);
     closed_at_once = 0;
     for (share.count = 0; share.count < MOST; share.count++) {
         sockets[share.count] = (struct idle_socket){0};
@@ -103,16 +103,17 @@ static void test_near_the_limit_of_open_files_each_new_socket_closes_one(void **
     assert_int_equal(share.count, MOST - 2);
 }
 
-static void test_only_busy_sockets_prevent_more_attempts(void **state)
+static void test_extra_sockets_have_a_limit_of_their_own(void **state)
 {
     (void)state;
-    fill(close_later);
-    open_and_trim(1);
-    for (int i = 1; i < MOST * 3 / 4; i++) {
-        assert_true(socket_share_allows_more_attempts(&share));
-        socket_share_leave_idle(&share, &sockets[i]);
-    }
-    assert_false(socket_share_allows_more_attempts(&share));
+    fill(close_now);
+    share.extra_count = MOST / 8 - 1;
+    assert_true(socket_share_allows_extra(&share));
+    share.extra_count++;
+    assert_false(socket_share_allows_extra(&share));
+    socket_share_init(&share, 2 * MOST, MOST);
+    share.extra_count = MOST;
+    assert_true(socket_share_allows_extra(&share));
 }
 
 int main(void)
@@ -121,7 +122,7 @@ int main(void)
         cmocka_unit_test(test_only_the_oldest_idle_ones_are_closed),
         cmocka_unit_test(test_closing_ones_may_exceed_the_limit_by_an_eighth),
         cmocka_unit_test(test_near_the_limit_of_open_files_each_new_socket_closes_one),
-        cmocka_unit_test(test_only_busy_sockets_prevent_more_attempts),
+        cmocka_unit_test(test_extra_sockets_have_a_limit_of_their_own),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
