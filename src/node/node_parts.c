@@ -275,8 +275,7 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
 {
     const struct settings *settings = node->settings;
     uint32_t sends_max = descriptors_share(node->settings->http_threads, SENDS_MAX);
-    socket_share_init(&node->target_sockets, descriptors_share(settings->http_threads, UINT32_MAX),
-                      sends_max);
+    socket_share_init(&node->target_sockets, descriptors_share(settings->http_threads, UINT32_MAX));
     node->resolver = resolver_new(&node->loop);
     node->ca_store = ca_store_new(settings->target_ca);
     const struct http_target_parts target = {

@@ -142,7 +142,6 @@ void curl_loop_add(struct curl_transfer *transfer)
     transfer->is_waiting = true;
     transfer->has_peer = false;
     transfer->socket_error = 0;
-    transfer->has_skipped = false;
 }
 
 void curl_loop_remove(struct curl_transfer *transfer)

@@ -37,7 +37,6 @@ struct curl_transfer {
     bool has_peer;          /* It got a connection, ... */
     struct ip_address peer; /* ... to this address. */
     int socket_error;       /* The errno if no socket could be made. */
-    bool has_skipped;       /* An address was not tried, for lack of extra sockets. */
 
     /* Private. */
     struct curl_loop *loop;

@@ -397,10 +397,8 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     struct curl_transfer *transfer = argument;
     (void)purpose;
     bool is_extra = is_connecting(transfer);
-    if (is_extra && !socket_share_allows_extra(transfer->loop->share)) {
-        transfer->has_skipped = true;
+    if (is_extra && !socket_share_allows_extra(transfer->loop->share))
         return CURL_SOCKET_BAD;
-    }
     if (!transfer->allows(transfer, &address->addr))
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =

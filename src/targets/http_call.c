@@ -220,10 +220,8 @@ static void note_addresses(const struct http_call *call)
         return;
     if (exchange->began)
         name_addresses_worked(addresses, &transfer->peer);
-    else if (transfer->has_peer)
-        name_addresses_failed(addresses, &transfer->peer);
-    else /* A skipped address gets its turn only if the first one loses its place. */
-        name_addresses_failed(addresses, transfer->has_skipped ? &exchange->tried[0] : NULL);
+    else
+        name_addresses_failed(addresses, transfer->has_peer ? &transfer->peer : NULL);
 }
 
 void http_call_finished(struct curl_transfer *transfer, CURLcode code)

@@ -107,11 +107,11 @@ void name_addresses_worked(struct name_addresses *addresses, const struct ip_add
     addresses->failures = 0;
 }
 
-/* One that worked keeps its place unless it is named: the failure may be that of another port. */
-void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *at_fault)
+/* One that worked keeps its place unless it connected: the failure may be that of another port. */
+void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected)
 {
     addresses->failures++;
-    if (at_fault != NULL && ip_address_equal(at_fault, &addresses->worked))
+    if (connected != NULL && ip_address_equal(connected, &addresses->worked))
         addresses->has_worked = false;
 }
 

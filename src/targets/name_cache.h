@@ -54,8 +54,8 @@ struct name_addresses {
 void name_addresses_order(const struct name_addresses *addresses,
                           const union name_address *order[NAME_ADDRESSES]);
 void name_addresses_worked(struct name_addresses *addresses, const struct ip_address *address);
-/* Notes that no address took a request. `at_fault`: one that loses the first place, or NULL. */
-void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *at_fault);
+/* Notes that no address took a request. `connected`: the one whose handshake failed, or NULL. */
+void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected);
 
 struct name {
     char host[NAME_SIZE];

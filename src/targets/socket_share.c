@@ -10,11 +10,9 @@
 /* So many requests start between two trims (curl_loop.c). */
 enum { NEAR_THE_LIMIT = 16 };
 
-void socket_share_init(struct socket_share *share, uint32_t count_max, uint32_t requests_max)
+void socket_share_init(struct socket_share *share, uint32_t count_max)
 {
-    /* Silent targets get three quarters of the requests, so an eighth is left for others. */
-    uint32_t extra_max = count_max - requests_max + requests_max / 8;
-    *share = (struct socket_share){.count_max = count_max, .extra_max = extra_max};
+    *share = (struct socket_share){.count_max = count_max};
     TAILQ_INIT(&share->idle);
 }
 
@@ -22,19 +20,21 @@ int socket_share_admit(struct socket_share *share, int descriptor)
 {
     if (descriptor < 0)
         return descriptor;
-    uint64_t left = open_files_above(descriptor);
-    if (left < BOUND_FILES_LEFT_BY_TARGETS + NEAR_THE_LIMIT)
+    share->left = open_files_above(descriptor);
+    if (share->left < BOUND_FILES_LEFT_BY_TARGETS + NEAR_THE_LIMIT)
         share->wanted_count++;
-    if (left >= BOUND_FILES_LEFT_BY_TARGETS)
+    if (share->left >= BOUND_FILES_LEFT_BY_TARGETS)
         return descriptor;
     close(descriptor);
     errno = EMFILE;
     return -1;
 }
 
+/* The quarter is for requests to targets that answer, as in the scheduler. */
 bool socket_share_allows_extra(const struct socket_share *share)
 {
-    return share->extra_count < share->extra_max;
+    return share->extra_count < share->count_max / 8 ||
+           share->left > BOUND_FILES_LEFT_BY_TARGETS + share->count_max / 4;
 }
 
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,

@@ -33,17 +33,17 @@ struct socket_share {
 
     /* Private. */
     uint32_t count_max;
-    uint32_t extra_max;
+    uint64_t left;                  /* Descriptors above the last new one. */
     uint32_t wanted_count;          /* Sockets opened near the limit since the last trim. */
     TAILQ_HEAD(, idle_socket) idle; /* The last used one last. */
 };
 
-/* `requests_max` is the scheduler's limit, and at most `count_max`. */
-void socket_share_init(struct socket_share *share, uint32_t count_max, uint32_t requests_max);
+void socket_share_init(struct socket_share *share, uint32_t count_max);
 
 /* Returns a new `descriptor`, unless it is one of those that targets must leave: then closes it,
  * and returns -1 with errno EMFILE. A negative one is returned as it is. */
 int socket_share_admit(struct socket_share *share, int descriptor);
+/* Extra sockets get an eighth of the limit, and more while descriptors are plentiful. */
 bool socket_share_allows_extra(const struct socket_share *share);
 
 void socket_share_enter_idle(struct socket_share *share, struct idle_socket *socket,

@@ -131,17 +131,21 @@ def test_a_second_address_is_tried_beside_many_slow_requests(limited, names, new
 
 
 def test_silent_targets_with_two_addresses_leave_descriptors_to_others(limited, names, new_receiver):
-    """Their 110 requests would have 220 sockets."""
+    """Their 110 requests would have 220 sockets, which is all that the clients leave."""
     node, healthy = limited, new_receiver(lambda _: Reply(headers={"connection": "close"}))
     names.addresses["dark.test"] = ["::1", "127.0.0.1"]
     node.topic()
     node.topic("dark")
     publisher = node.publisher(healthy.url)["id"]
     port = free_port()
-    with silent_port("::1", port), silent_port("127.0.0.1", port):
+    with contextlib.ExitStack() as stack:
+        for host in names.addresses["dark.test"]:
+            stack.enter_context(silent_port(host, port))
+        for _ in range(125):
+            assert node.get("/api/session", connection=client(node, stack)).status == 200
         url = f"http://dark.test:{port}/"
         dark = [node.publisher(f"{url}{n}", "dark", seconds_timeout=3)["id"] for n in range(110)]
-        counts = [len(descriptors(node))]
+        counts = []
         node.publish(1, "dark")
 
         def have_failed():
@@ -150,7 +154,7 @@ def test_silent_targets_with_two_addresses_leave_descriptors_to_others(limited, 
             return node.publisher_state(dark[-1])["last_error"]
 
         assert "no answer" in wait_until(have_failed, "they time out")["text"]
-    assert max(counts) - counts[0] <= 152
+    assert 512 - max(counts) > 128 + FEW
     assert node.publisher_state(publisher)["last_error"] is None
 
 

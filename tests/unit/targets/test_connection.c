@@ -184,7 +184,7 @@ static void sender_open(struct sender *sender, struct receiver *receiver)
     receiver_open(receiver);
     assert_int_equal(uv_loop_init(&sender->loop), 0);
     sender->resolver = resolver_new(&sender->loop);
-    socket_share_init(&sender->sockets, 16, 16);
+    socket_share_init(&sender->sockets, 16);
     const struct http_target_parts parts = {.loop = &sender->loop,
                                             .requests_max = 16,
                                             .sockets = &sender->sockets,

@@ -105,7 +105,7 @@ static int open_crowd(void **state)
     (void)state;
     crowd = (struct crowd){.finished = 0};
     uv_loop_init(&crowd.loop);
-    socket_share_init(&crowd.sockets, REQUESTS, REQUESTS);
+    socket_share_init(&crowd.sockets, REQUESTS);
     crowd.curl = curl_loop_new(&crowd.loop, REQUESTS, &crowd.sockets, on_finished);
     uv_check_init(&crowd.loop, &crowd.check);
     uv_check_start(&crowd.check, on_check);

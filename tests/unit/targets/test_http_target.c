@@ -162,7 +162,7 @@ static void post(struct sender *sender, const char *url)
                                  .shared = shared,
                                  .attempt = 1};
     assert_int_equal(uv_loop_init(&sender->loop), 0);
-    socket_share_init(&sender->sockets, 16, 16);
+    socket_share_init(&sender->sockets, 16);
     const struct http_target_parts parts = {.loop = &sender->loop,
                                             .requests_max = 16,
                                             .sockets = &sender->sockets,

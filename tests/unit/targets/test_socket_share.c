@@ -34,7 +34,7 @@ static void close_later(struct idle_socket *socket, bool at_once)
 
 static void fill(idle_socket_close close)
 {
-    socket_share_init(&share, MOST, MOST);
+    socket_share_init(&share, MOST);
     closed_at_once = 0;
     for (share.count = 0; share.count < MOST; share.count++) {
         sockets[share.count] = (struct idle_socket){0};
@@ -103,16 +103,16 @@ static void test_near_the_limit_of_open_files_each_new_socket_closes_one(void **
     assert_int_equal(share.count, MOST - 2);
 }
 
-static void test_extra_sockets_have_a_limit_of_their_own(void **state)
+static void test_extra_sockets_are_limited_while_descriptors_are_scarce(void **state)
 {
     (void)state;
     fill(close_now);
+    assert_true(admits(BOUND_FILES_LEFT_BY_TARGETS + MOST / 4));
     share.extra_count = MOST / 8 - 1;
     assert_true(socket_share_allows_extra(&share));
     share.extra_count++;
     assert_false(socket_share_allows_extra(&share));
-    socket_share_init(&share, 2 * MOST, MOST);
-    share.extra_count = MOST;
+    assert_true(admits(BOUND_FILES_LEFT_BY_TARGETS + MOST / 4 + 1));
     assert_true(socket_share_allows_extra(&share));
 }
 
@@ -122,7 +122,7 @@ int main(void)
         cmocka_unit_test(test_only_the_oldest_idle_ones_are_closed),
         cmocka_unit_test(test_closing_ones_may_exceed_the_limit_by_an_eighth),
         cmocka_unit_test(test_near_the_limit_of_open_files_each_new_socket_closes_one),
-        cmocka_unit_test(test_extra_sockets_have_a_limit_of_their_own),
+        cmocka_unit_test(test_extra_sockets_are_limited_while_descriptors_are_scarce),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
