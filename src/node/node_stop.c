@@ -23,6 +23,7 @@ enum {
 struct node_stop {
     uint64_t serve_until_ms; /* The API answers at least until then. */
     bool handed_over;        /* Another member has taken over. */
+    bool has_repeated;       /* It has handed over a second time. */
     uv_timer_t linger;       /* It runs between the handover and the end of the API. */
     uv_check_t last_turn;
     bool has_turned;
@@ -155,8 +156,10 @@ static void hand_over(struct node *node);
 static void on_lingered(uv_timer_t *timer)
 {
     struct node *node = timer->data;
-    /* The new leader may have failed during the delay. */
-    if (node->stop->handed_over && node->leading) {
+    /* The new leader may have failed during the delay. If it stops too, it hands over to this node
+     * each time, so once is enough. */
+    if (node->stop->handed_over && node->leading && !node->stop->has_repeated) {
+        node->stop->has_repeated = true;
         hand_over(node);
         return;
     }

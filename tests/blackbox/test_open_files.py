@@ -130,7 +130,7 @@ def test_a_second_address_is_tried_beside_many_slow_requests(limited, names, new
     assert limited.publisher_state(publisher)["last_error"] is None
 
 
-def test_silent_targets_with_two_addresses_leave_descriptors_to_others(limited, names, new_receiver):
+def test_silent_targets_with_two_addresses_leave_descriptors_free(limited, names, new_receiver):
     """Their 110 requests would have 220 sockets, which is all that the clients leave."""
     node, healthy = limited, new_receiver(lambda _: Reply(headers={"connection": "close"}))
     names.addresses["dark.test"] = ["::1", "127.0.0.1"]

@@ -33,6 +33,19 @@ def test_member_answers_until_the_delay_is_over(new_cluster):
         assert node.wait_exit() == 0
 
 
+def test_two_members_that_stop_together_do_not_hand_over_for_ever(new_cluster):
+    cluster = new_cluster("--shutdown-delay-seconds=1")
+    leader = cluster.wait_leader()
+    other, away = (node for node in cluster.nodes if node is not leader)
+    away.kill()
+    leader.topic()
+    leader.terminate()
+    # The second signal must come just after the handover.
+    other.wait_log("this node leads")
+    other.terminate()
+    assert (leader.wait_exit(), other.wait_exit()) == (0, 0)
+
+
 def test_ctrl_c_waits_for_nobody(new_node):
     node = new_node("--shutdown-delay-seconds=600")
     node.process.send_signal(signal.SIGINT)
