@@ -8,6 +8,7 @@ import pytest
 import node as node_module
 from certificates import Authority
 from cluster import Cluster
+from name_server import NameServer, why_not
 from node import Node
 from receiver import Receiver
 from sandbox import Sandbox
@@ -122,6 +123,16 @@ def name(request):
     """A topic name that no other test uses."""
     safe = "".join(c if c.isalnum() else "-" for c in request.node.name)
     return f"{safe[:60]}-{random.randrange(1 << 48):x}"
+
+
+@pytest.fixture
+def names():
+    """A name server, which the nodes of `names.make()` ask."""
+    if (reason := why_not()) is not None:
+        pytest.skip(f"no mount namespace here: {reason}")
+    made = NameServer(ttl=60)
+    yield made
+    made.close()
 
 
 @pytest.fixture

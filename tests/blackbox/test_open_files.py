@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from dark import silent_port
-from name_server import NameServer, why_not
 from node import PATIENCE, Node, free_port, wait_until
 from receiver import Reply, hang, ok
 from test_pubsub import level_reached
@@ -90,15 +89,6 @@ def test_idle_connections_of_one_kind_of_target_yield_to_another(new_node, new_r
                 node.wait_backlog(publisher)
                 assert node.publisher_state(publisher)["last_error"] is None
         assert len(descriptors(node)) - before <= 152 + 152 // 8 + FEW
-
-
-@pytest.fixture
-def names():
-    if (reason := why_not()) is not None:
-        pytest.skip(f"no mount namespace here: {reason}")
-    made = NameServer(ttl=60)
-    yield made
-    made.close()
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import select
 import pytest
 
 from dark import light, silent_port
-from name_server import TYPE_A, NameServer, why_not
+from name_server import TYPE_A
 from node import free_port, wait_until
 from receiver import Reply
 
@@ -17,18 +17,9 @@ def silent():
 
 
 @pytest.fixture
-def server():
-    if (reason := why_not()) is not None:
-        pytest.skip(f"no mount namespace here: {reason}")
-    made = NameServer(ttl=60)
-    yield made
-    made.close()
-
-
-@pytest.fixture
-def asking(server, request):
-    """A node that asks `server` for names."""
-    made = server.make()
+def asking(names, request):
+    """A node that asks `names`."""
+    made = names.make()
     request.addfinalizer(made.remove)
     try:
         yield made.start()
@@ -94,18 +85,18 @@ def test_a_connection_attempt_can_be_given_up(node, new_receiver, silent, action
     assert_delivers(node, new_receiver(closing))
 
 
-def test_a_dead_ipv6_address_does_no_harm(asking, server, new_receiver):
+def test_a_dead_ipv6_address_does_no_harm(asking, names, new_receiver):
     receiver = new_receiver(closing)
-    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    names.addresses["shop.test"] = ["::1", "127.0.0.1"]
     with silent_port("::1", receiver.port):
         receiver.url = f"http://shop.test:{receiver.port}/"
         assert_delivers(asking, receiver)
 
 
-def test_the_address_that_worked_is_tried_first(asking, server, new_receiver):
+def test_the_address_that_worked_is_tried_first(asking, names, new_receiver):
     """The first address comes back after the first message, and gets no connection."""
     working = new_receiver(closing, host="127.0.0.3")
-    server.addresses["shop.test"] = ["127.0.0.2", "127.0.0.3"]
+    names.addresses["shop.test"] = ["127.0.0.2", "127.0.0.3"]
     asking.topic()
     with silent_port("127.0.0.2", working.port) as first:
         target = f"http://shop.test:{working.port}/"
@@ -118,9 +109,9 @@ def test_the_address_that_worked_is_tried_first(asking, server, new_receiver):
         assert not select.select([first], [], [], 0)[0]
 
 
-def test_an_error_names_the_addresses_and_the_next_attempt_begins_elsewhere(asking, server):
+def test_an_error_names_the_addresses_and_the_next_attempt_begins_elsewhere(asking, names):
     hosts = ["127.0.0.2", "127.0.0.3"]
-    server.addresses["shop.test"] = hosts
+    names.addresses["shop.test"] = hosts
     port = free_port()
     asking.topic()
     with silent_port(hosts[0], port), silent_port(hosts[1], port):
@@ -138,29 +129,29 @@ def test_an_error_names_the_addresses_and_the_next_attempt_begins_elsewhere(aski
         )
 
 
-def test_a_late_ipv4_answer_is_waited_for(asking, server, receiver):
+def test_a_late_ipv4_answer_is_waited_for(asking, names, receiver):
     """Nobody listens at the IPv6 address."""
-    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
-    server.late[TYPE_A] = 0.3
+    names.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    names.late[TYPE_A] = 0.3
     receiver.url = f"http://shop.test:{receiver.port}/"
     assert_delivers(asking, receiver)
 
 
-def test_a_lost_ipv4_answer_leaves_the_old_address(asking, server, new_receiver):
+def test_a_lost_ipv4_answer_leaves_the_old_address(asking, names, new_receiver):
     receiver = new_receiver(closing)
-    server.ttl = 1
-    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    names.ttl = 1
+    names.addresses["shop.test"] = ["::1", "127.0.0.1"]
     asking.topic()
     publisher = asking.publisher(f"http://shop.test:{receiver.port}/")["id"]
     asking.publish(0)
     asking.wait_backlog(publisher)
-    server.unanswered = [TYPE_A]
-    asked = len(server.asked)
+    names.unanswered = [TYPE_A]
+    asked = len(names.asked)
 
     def asked_twice():
         asking.publish(1)
         asking.wait_backlog(publisher)
-        return len(server.asked) > asked + 3
+        return len(names.asked) > asked + 3
 
     wait_until(asked_twice, "half an answer was stored, and the name is looked up again")
     assert asking.publisher_state(publisher)["last_error"] is None
