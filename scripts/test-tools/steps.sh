@@ -85,8 +85,12 @@ black_box() { # $1: the build's folder is build-$1, $2: how many, then arguments
         -p no:cacheprovider --durations=5 --junitxml="$report.xml" "${@:3}"
 }
 
+# Chromium aborts all its requests when any address of its machine comes or goes, as in the
+# black-box tests that lay a network. So it gets a network of its own, if the user may make one.
 node_tests() {
-    POSTOFFICE_BINARY=$PWD/build-release/postoffice \
+    local alone=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
+    "${alone[@]}" true 2>/dev/null || alone=()
+    POSTOFFICE_BINARY=$PWD/build-release/postoffice "${alone[@]}" \
         node --test --test-reporter=spec --test-reporter-destination=stdout \
         --test-reporter=tap --test-reporter-destination="$report.tap" "$@"
 }
