@@ -2,12 +2,16 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
+#include "raft/log/direct_buffer.h"
 #include "raft/log/disk.h"
 #include "raft/log/segment_file.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+/* A node that writes no more at a time needs no huge page. */
+enum { SMALL_BATCH_BYTES = 2 * SEGMENT_BLOCK };
 
 struct log_writer {
     struct log_writer_options options;
@@ -21,7 +25,7 @@ struct log_writer {
     uint64_t segment;
     char name[SEGMENT_NAME_SIZE];
     struct segment_cursor cursor;
-    uint8_t *staging;
+    struct direct_buffer staging;
     uint64_t staged_offset; /* Of its start in the file; whole blocks. */
     size_t staged;
     bool unsynced; /* Written or staged since the last sync. */
@@ -45,12 +49,12 @@ static int flush(struct log_writer *writer, struct error *error)
     size_t part = writer->staged % SEGMENT_BLOCK;
     size_t whole = writer->staged - part;
     size_t length = whole + (part == 0 ? 0 : SEGMENT_BLOCK);
-    memset(writer->staging + writer->staged, 0, length - writer->staged);
-    int rc = disk_write(writer->file, writer->staging, length, writer->staged_offset, writer->name,
-                        error);
+    memset(writer->staging.data + writer->staged, 0, length - writer->staged);
+    int rc = disk_write(writer->file, writer->staging.data, length, writer->staged_offset,
+                        writer->name, error);
     if (rc != 0)
         return rc;
-    memmove(writer->staging, writer->staging + whole, part);
+    memmove(writer->staging.data, writer->staging.data + whole, part);
     writer->staged = part;
     writer->staged_offset += whole;
     preparer_note_used(writer->options.preparer, writer->staged_offset);
@@ -71,7 +75,7 @@ static int stage(struct log_writer *writer, struct slice bytes, struct error *er
         }
         size_t room = LOG_STAGING_BYTES - writer->staged;
         size_t taken = bytes.length < room ? bytes.length : room;
-        memcpy(writer->staging + writer->staged, bytes.data, taken);
+        memcpy(writer->staging.data + writer->staged, bytes.data, taken);
         writer->staged += taken;
         bytes = slice_of(bytes.data + taken, bytes.length - taken);
     }
@@ -377,7 +381,7 @@ static int resume_segment(struct log_writer *writer, struct error *error)
     writer->staged_offset = writer->cursor.offset - part;
     if (writer->staged_offset == writer->cursor.bytes)
         return 0;
-    rc = disk_read(writer->file, writer->staging, SEGMENT_BLOCK, writer->staged_offset,
+    rc = disk_read(writer->file, writer->staging.data, SEGMENT_BLOCK, writer->staged_offset,
                    writer->name, &length, error);
     if (rc == 0 && length != SEGMENT_BLOCK)
         rc = error_set(error, ERR_CORRUPT, "%s is cut short", writer->name);
@@ -398,11 +402,10 @@ int log_writer_open(const struct log_writer_options *options, struct log_writer 
     writer->cursor = writer->shown = options->cursor;
     writer->last_index = options->last_index;
     writer->last_term = options->last_term;
-    writer->staging = aligned_alloc(SEGMENT_BLOCK, LOG_STAGING_BYTES + SEGMENT_BLOCK);
     pthread_mutex_init(&writer->mutex, NULL);
     queue_init(&writer->pending);
     queue_init(&writer->done);
-    if (writer->staging == NULL)
+    if (!direct_buffer_open(&writer->staging, LOG_STAGING_BYTES, SMALL_BATCH_BYTES))
         rc = error_set(error, ERR_NO_MEMORY, "no memory for the log writer");
     if (rc == 0 && options->segment != 0)
         rc = resume_segment(writer, error);
@@ -438,6 +441,6 @@ void log_writer_free(struct log_writer *writer)
     queue_close(&writer->pending);
     queue_close(&writer->done);
     pthread_mutex_destroy(&writer->mutex);
-    free(writer->staging);
+    direct_buffer_close(&writer->staging);
     free(writer);
 }

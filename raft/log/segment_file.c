@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/page_cache.h"
+#include "raft/log/direct_buffer.h"
 #include "raft/log/disk.h"
 
 #include <assert.h>
@@ -65,20 +66,19 @@ static int fill(int file, uint64_t bytes, const atomic_uint_fast64_t *used, stru
 {
     if (fallocate(file, 0, 0, (off_t)bytes) != 0 && errno != EOPNOTSUPP)
         return error_system(error, errno, "allocate a log segment");
-    uint8_t *zeros = aligned_alloc(SEGMENT_BLOCK, ZERO_BYTES);
-    if (zeros == NULL)
+    struct direct_buffer zeros;
+    if (!direct_buffer_open(&zeros, ZERO_BYTES, 0))
         return error_set(error, ERR_NO_MEMORY, "no memory for a log segment");
-    memset(zeros, 0, ZERO_BYTES);
     int rc = 0;
     for (uint64_t offset = 0; offset < bytes && rc == 0;) {
         bool ahead = used != NULL && offset > 2 * atomic_load(used);
         uint64_t part = ahead ? ZERO_BYTES_ASIDE : ZERO_BYTES;
         if (part > bytes - offset)
             part = bytes - offset;
-        rc = disk_write(file, zeros, part, offset, name_unfinished, error);
+        rc = disk_write(file, zeros.data, part, offset, name_unfinished, error);
         offset += part;
     }
-    free(zeros);
+    direct_buffer_close(&zeros);
     return rc;
 }
 
