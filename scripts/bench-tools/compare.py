@@ -7,6 +7,7 @@ first."""
 import argparse
 import contextlib
 import io
+import math
 import statistics
 import subprocess
 import sys
@@ -42,15 +43,22 @@ def measure_turns(clusters, connections, bulk, slices):
     return rows
 
 
+def margin(ratios: list[float]) -> float:
+    """Returns half the width of the 95 % confidence interval of their median."""
+    ordered = sorted(ratios)
+    outside = max(0, int(len(ordered) / 2 - 0.98 * math.sqrt(len(ordered))))
+    return (ordered[-1 - outside] - ordered[outside]) / 2
+
+
 def print_comparison(connections, bulk, rows):
     """Medians of both, and of the ratios of slices side by side."""
     ours, theirs = ([row[i] for row in rows] for i in (0, 1))
     cells = []
     for column, form in ((0, ",.0f"), (1, ".1f"), (2, ".1f"), (3, ",.0f")):
-        ratio = statistics.median(a[column] / b[column] for a, b in rows)
+        ratios = [a[column] / b[column] for a, b in rows]
         for side in (theirs, ours):
             cells.append(format(statistics.median(row[column] for row in side), form))
-        cells.append(f"{ratio:.2f}")
+        cells.append(f"{statistics.median(ratios):.2f} ±{margin(ratios):.2f}")
     for side in (theirs, ours):
         cells.append(f"{statistics.median(row[4] for row in side):.2f}")
     what = f"bulk of {bulk}" if bulk else "single"
