@@ -327,13 +327,24 @@ void cluster_wake(void *context)
 
 /* --- Calls -------------------------------------------------------------- */
 
-bool cluster_can_submit(const struct cluster *cluster)
+static bool accepts(const struct cluster *cluster, uint64_t uncommitted_max)
 {
     if (cluster_is_idle(cluster) || cluster->leading_term == 0 || cluster->transfer.active ||
         replica_leading(cluster->replica) != cluster->leading_term)
         return false;
     struct replica_status status = replica_status(cluster->replica);
-    return !status.transferring && !status.pausing && status.commit_index >= cluster->in_flight;
+    return !status.transferring && !status.pausing &&
+           status.commit_index + uncommitted_max >= cluster->in_flight;
+}
+
+bool cluster_can_submit(const struct cluster *cluster)
+{
+    return accepts(cluster, 0);
+}
+
+bool cluster_can_pipeline(const struct cluster *cluster)
+{
+    return accepts(cluster, 1);
 }
 
 static int may_submit(struct cluster *cluster, size_t length)
@@ -343,9 +354,12 @@ static int may_submit(struct cluster *cluster, size_t length)
     if (cluster_is_idle(cluster) || cluster->leading_term == 0 ||
         replica_leading(cluster->replica) != cluster->leading_term)
         return ERR_NOT_LEADER;
-    if (!cluster_can_submit(cluster))
+    if (!cluster_can_pipeline(cluster))
         return ERR_BUSY;
-    if (log_has_room(cluster->log, length, SMALL_ENTRIES_ROOM))
+    /* The log counts only what it has written. */
+    size_t unwritten =
+        cluster_can_submit(cluster) ? 0 : record_size(cluster->in_flight_bytes) + SEGMENT_MARK_ROOM;
+    if (log_has_room(cluster->log, length, unwritten + SMALL_ENTRIES_ROOM))
         return 0;
     /* The next segment is being prepared, or there is no space for it. */
     return log_no_space(cluster->log) ? ERR_NO_SPACE : ERR_BUSY;
@@ -354,7 +368,8 @@ static int may_submit(struct cluster *cluster, size_t length)
 int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
 {
     uint64_t index;
-    int rc = may_submit(cluster, entry->length);
+    size_t length = entry->length;
+    int rc = may_submit(cluster, length);
     if (rc != 0)
         return rc;
     rc = replica_submit(cluster->replica, clock_ms(), entry, &index);
@@ -363,6 +378,7 @@ int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_
         return rc == ERR_NOT_LEADER ? rc : ERR_UNAVAILABLE;
     }
     cluster->in_flight = index;
+    cluster->in_flight_bytes = length;
     cluster_perform(cluster);
     *ret_index = index;
     return 0;

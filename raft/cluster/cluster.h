@@ -9,7 +9,7 @@
  *              committed() <-------+   in index order, exactly once per run,
  *                                      from the index after `applied_index`
  *
- * One entry is in flight at a time. The caller gathers commands meanwhile, and submits them
+ * At most two entries are in flight. The caller gathers commands meanwhile, and submits them
  * together as the next entry (group commit). Callbacks come on the loop, never before the call that
  * caused them has returned. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_CLUSTER_H
@@ -138,12 +138,14 @@ int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
 /* Writes what is queued, stops the threads, calls done() and frees the cluster. */
 void cluster_close(struct cluster *cluster, void (*done)(void *context), void *context);
 
-/* Returns whether an entry would be accepted now: this node leads and none is in flight. */
+/* Returns whether this node leads, accepts entries and has none in flight. */
 bool cluster_can_submit(const struct cluster *cluster);
+/* The same, but one entry may be in flight. */
+bool cluster_can_pipeline(const struct cluster *cluster);
 
 /* On success, takes the reference to `entry` and sets its index. Errors: ERR_NOT_LEADER, ERR_BUSY
- * (an entry is in flight, or the next segment is being prepared), ERR_NO_SPACE (there is no space
- * for it), ERR_TOO_LARGE. The loop turns when that changes: try again then. */
+ * (two entries are in flight, or the next segment is being prepared), ERR_NO_SPACE (there is no
+ * space for it), ERR_TOO_LARGE. The loop turns when that changes: try again then. */
 int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index);
 
 /* Says that the consumer has room again, after committed() returned false. */

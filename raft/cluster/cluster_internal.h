@@ -123,6 +123,7 @@ struct cluster {
     uint64_t leading_term;      /* As last given to leading(); 0: not leading. */
     uint64_t leaderships;       /* Number of calls of leading(). */
     uint64_t in_flight;         /* Index of the last submitted entry. */
+    size_t in_flight_bytes;     /* Its length. */
     uint64_t promised_until_ms; /* End of the promise from before the restart (vote.h). */
     uint64_t durable_index;
     uint64_t keep_index;     /* Other members need the entries after it. */

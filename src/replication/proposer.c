@@ -281,10 +281,25 @@ static bool is_gathering(const struct proposer *proposer, uint64_t now_ms)
            now_ms < proposer->last_ms + PROPOSER_GATHER_MS;
 }
 
+/* Returns whether the next entry need not wait for the commit of the last one. It must be worth a
+ * sync of its own, and not much smaller than the last, or many clients would make ever smaller
+ * entries. Large entries wait for the disk or the line anyway. */
+static bool is_worth_pipelining(const struct proposer *proposer)
+{
+    const struct batch *batch = STAILQ_FIRST(&proposer->waiting);
+    return batch->count >= proposer->crowd * 3 / 2 && batch->count >= proposer->last_count / 2 &&
+           proposer->submitted_bytes + batch->bytes.length <= 2 * BOUND_ENTRY_BYTES_TARGET;
+}
+
+static bool log_accepts(const struct proposer *proposer)
+{
+    return is_worth_pipelining(proposer) ? cluster_can_pipeline(proposer->cluster)
+                                         : cluster_can_submit(proposer->cluster);
+}
+
 uint64_t proposer_pump(struct proposer *proposer, uint64_t now_ms)
 {
-    while (!STAILQ_EMPTY(&proposer->waiting) && cluster_can_submit(proposer->cluster) &&
-           !is_held(proposer)) {
+    while (!STAILQ_EMPTY(&proposer->waiting) && log_accepts(proposer) && !is_held(proposer)) {
         if (is_gathering(proposer, now_ms))
             return proposer->last_ms + PROPOSER_GATHER_MS;
         struct batch *batch = STAILQ_FIRST(&proposer->waiting);

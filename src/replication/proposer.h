@@ -7,6 +7,7 @@
  * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
  * command is submitted at once. With many clients, a small batch waits until the last entry is
  * applied: the clients answered then send again, which makes fewer and larger entries.
+ * A batch of many small commands goes as a second entry in flight (pipelining).
  * Small requests of many links are gathered for a moment, so that they share a sync.
  * Results match commands by their order. The queue is bounded in bytes.
  * A command with a wrong time gets a better one (log_clock.h).
@@ -74,7 +75,7 @@ bool proposer_can_grant_early(const struct proposer *proposer, struct command *r
 enum { PROPOSER_GATHER_MS = 10, PROPOSER_GATHER_BYTES = 16 * 1024 };
 void proposer_let_wait(struct proposer *proposer);
 
-/* Submits the open batch if no entry is in flight. Call it once, at the end of each turn of the
+/* Submits the batches that need not wait. Call it once, at the end of each turn of the
  * loop. Returns the time at which a turn is needed; 0: none is. */
 uint64_t proposer_pump(struct proposer *proposer, uint64_t now_ms);
 

@@ -118,6 +118,7 @@ struct node {
     uint64_t leading_term; /* As last announced. */
     bool elected;          /* It leads once it has applied the earlier entries. */
     uint64_t in_flight;
+    size_t in_flight_bytes;
     uint64_t armed_ms;  /* The replica's timer; 0: none. */
     uint64_t wake_ms;   /* The leadership's; 0: none. */
     uint64_t worked_us; /* The clock that limits its turns. */

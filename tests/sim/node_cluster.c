@@ -25,13 +25,23 @@ static bool leads(const struct node *node)
            replica_leading(node->replica) == node->leading_term;
 }
 
-bool cluster_can_submit(const struct cluster *cluster)
+static bool accepts(const struct node *node, uint64_t uncommitted_max)
 {
-    const struct node *node = cluster->node;
     if (!leads(node) || node->transfer.active)
         return false;
     struct replica_status status = replica_status(node->replica);
-    return !status.transferring && !status.pausing && status.commit_index >= node->in_flight;
+    return !status.transferring && !status.pausing &&
+           status.commit_index + uncommitted_max >= node->in_flight;
+}
+
+bool cluster_can_submit(const struct cluster *cluster)
+{
+    return accepts(cluster->node, 0);
+}
+
+bool cluster_can_pipeline(const struct cluster *cluster)
+{
+    return accepts(cluster->node, 1);
 }
 
 int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
@@ -40,15 +50,18 @@ int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_
     uint64_t index;
     if (!leads(node))
         return ERR_NOT_LEADER;
-    if (!cluster_can_submit(cluster))
+    if (!cluster_can_pipeline(cluster))
         return ERR_BUSY;
-    if (!journal_has_room(node, entry->length, SMALL_ROOM))
+    size_t unwritten =
+        cluster_can_submit(cluster) ? 0 : record_size(node->in_flight_bytes) + SEGMENT_MARK_ROOM;
+    if (!journal_has_room(node, entry->length, unwritten + SMALL_ROOM))
         return journal_no_space(node) ? ERR_NO_SPACE : ERR_BUSY;
     int rc = replica_submit(node->replica, node_clock_ms(node), entry, &index);
     if (rc != 0)
         return rc == ERR_NOT_LEADER ? rc : ERR_UNAVAILABLE;
     trace(node->world, TRACE_SUBMIT, node->id, index, entry->length, 0);
     node->in_flight = index;
+    node->in_flight_bytes = entry->length;
     *ret_index = index;
     return 0;
 }

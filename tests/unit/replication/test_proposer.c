@@ -21,23 +21,28 @@ enum {
     PENDING = 12345,
 };
 
-/* ---- A log that takes one entry at a time ---- */
+/* ---- A log that takes two entries at a time ---- */
 
 struct cluster {
-    bool in_flight;
+    unsigned in_flight;
     uint64_t last_index;
 };
 
 bool cluster_can_submit(const struct cluster *cluster)
 {
-    return !cluster->in_flight;
+    return cluster->in_flight == 0;
+}
+
+bool cluster_can_pipeline(const struct cluster *cluster)
+{
+    return cluster->in_flight <= 1;
 }
 
 int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
 {
     assert_true(entry->length <= BOUND_ENTRY_BYTES_MAX);
     buffer_unref(entry);
-    cluster->in_flight = true;
+    cluster->in_flight++;
     *ret_index = ++cluster->last_index;
     return 0;
 }
@@ -184,12 +189,12 @@ static void test_small_batch_waits(void **state)
 {
     struct fixture *fixture = *state;
     proposer_lead(fixture->proposer, NEXT_TERM);
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     assert_true(propose_many(fixture, 100));
-    fixture->cluster.in_flight = false; /* Committed, and not yet applied. */
+    fixture->cluster.in_flight = 0; /* Committed, and not yet applied. */
     assert_false(propose_many(fixture, 2 * PROPOSER_CROWD - 1));
     assert_true(propose_many(fixture, 1));
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     assert_false(propose_many(fixture, 5));
 }
 
@@ -197,14 +202,54 @@ static void test_batch_goes_after_the_answers(void **state)
 {
     struct fixture *fixture = *state;
     proposer_lead(fixture->proposer, NEXT_TERM);
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     assert_true(propose_many(fixture, 100));
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     assert_false(propose_many(fixture, 5));
     assert_true(answer_many(fixture, 100));
     /* Where few ask, an entry is never held. */
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     assert_true(propose_many(fixture, 1));
+}
+
+static void lead_with_entry_in_flight(struct fixture *fixture, int count)
+{
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    fixture->cluster.in_flight = 0;
+    assert_true(propose_many(fixture, count));
+}
+
+static void test_many_commands_go_as_a_second_entry_but_not_as_a_third(void **state)
+{
+    struct fixture *fixture = *state;
+    lead_with_entry_in_flight(fixture, 1);
+    assert_false(propose_many(fixture, PROPOSER_CROWD * 3 / 2 - 1));
+    assert_true(propose_many(fixture, 1));
+    assert_false(propose_many(fixture, 100));
+}
+
+static void test_second_entry_has_at_least_half_the_commands_of_the_first(void **state)
+{
+    struct fixture *fixture = *state;
+    lead_with_entry_in_flight(fixture, 200);
+    assert_false(propose_many(fixture, 99));
+    assert_true(propose_many(fixture, 1));
+}
+
+static void test_next_leader_commits_one_of_two_entries(void **state)
+{
+    static const struct command_result results[2 * PROPOSER_CROWD];
+    struct fixture *fixture = *state;
+    lead_with_entry_in_flight(fixture, 1);
+    uint64_t first = fixture->cluster.last_index;
+    fixture->codes[1] = PENDING;
+    propose(fixture, 1);
+    assert_true(propose_many(fixture, 2 * PROPOSER_CROWD - 1));
+    proposer_deposed(fixture->proposer, DEPOSED_MS);
+    proposer_applied(fixture->proposer, first, NEXT_TERM, results, 1);
+    assert_int_equal(fixture->codes[1], PENDING);
+    proposer_applied(fixture->proposer, first + 1, NEXT_TERM + 1, results, 2 * PROPOSER_CROWD);
+    assert_int_equal(fixture->codes[1], ERR_UNAVAILABLE);
 }
 
 /* ---- Limits in bytes ---- */
@@ -233,12 +278,22 @@ static void test_largest_command_fits_any_batch(void **state)
     proposer_lead(fixture->proposer, NEXT_TERM);
     assert_int_equal(proposer_check(fixture->proposer, BOUND_COMMAND_BYTES + 1), ERR_TOO_LARGE);
     assert_int_equal(proposer_check(fixture->proposer, BOUND_COMMAND_BYTES), 0);
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET - 1);
     propose_bytes(fixture, BOUND_COMMAND_BYTES);
     proposer_pump(fixture->proposer, 0);
-    assert_true(fixture->cluster.in_flight);
+    assert_int_equal(fixture->cluster.in_flight, 1);
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
+}
+
+static void test_large_entry_is_alone_in_flight(void **state)
+{
+    struct fixture *fixture = *state;
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    fixture->cluster.in_flight = 0;
+    propose_bytes(fixture, 2 * BOUND_ENTRY_BYTES_TARGET);
+    assert_true(propose_many(fixture, 0));
+    assert_false(propose_many(fixture, 100));
 }
 
 /* While the store hangs and the log goes on, only a bounded number of bytes is accepted. */
@@ -250,7 +305,7 @@ static void test_log_stays_near_the_store(void **state)
     while (proposer_check(fixture->proposer, 1 << 20) == 0) {
         propose_bytes(fixture, 1 << 20);
         taken += 1 << 20;
-        fixture->cluster.in_flight = false;
+        fixture->cluster.in_flight = 0;
         proposer_pump(fixture->proposer, 0);
         assert_true(taken <= BOUND_APPLY_BYTES + BOUND_PROPOSAL_BYTES);
     }
@@ -264,7 +319,7 @@ static void test_log_stays_near_the_store(void **state)
 /* Returns when the proposer wants its next turn. */
 static uint64_t propose_patient(struct fixture *fixture, size_t bytes, uint64_t now_ms)
 {
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     propose_bytes(fixture, bytes);
     proposer_let_wait(fixture->proposer);
     return proposer_pump(fixture->proposer, now_ms);
@@ -304,7 +359,7 @@ static void test_other_command_does_not_wait_after_a_patient_one(void **state)
     proposer_lead(fixture->proposer, NEXT_TERM);
     assert_int_equal(propose_patient(fixture, 100, PROPOSER_GATHER_MS), 0);
     applied(fixture, fixture->cluster.last_index, NEXT_TERM);
-    fixture->cluster.in_flight = false;
+    fixture->cluster.in_flight = 0;
     propose_bytes(fixture, 100);
     assert_int_equal(proposer_pump(fixture->proposer, PROPOSER_GATHER_MS + 1), 0);
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
@@ -326,7 +381,11 @@ int main(void)
         FIXTURE_TEST(test_large_or_other_command_ends_the_wait),
         FIXTURE_TEST(test_other_command_does_not_wait_after_a_patient_one),
         FIXTURE_TEST(test_batch_goes_after_the_answers),
+        FIXTURE_TEST(test_many_commands_go_as_a_second_entry_but_not_as_a_third),
+        FIXTURE_TEST(test_second_entry_has_at_least_half_the_commands_of_the_first),
+        FIXTURE_TEST(test_next_leader_commits_one_of_two_entries),
         FIXTURE_TEST(test_largest_command_fits_any_batch),
+        FIXTURE_TEST(test_large_entry_is_alone_in_flight),
         FIXTURE_TEST(test_log_stays_near_the_store),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -138,8 +138,7 @@ static void test_restart_hands_over_what_the_store_lacks(void **state)
     shell_close(&shell);
 }
 
-/* One in flight; the loop turns after each. */
-static void test_one_entry_is_in_flight(void **state)
+static void test_two_entries_are_in_flight_at_most(void **state)
 {
     (void)state;
     static struct shell shell;
@@ -154,10 +153,16 @@ static void test_one_entry_is_in_flight(void **state)
     assert_int_equal(cluster_submit(shell.cluster, early, &index), 0);
     assert_int_equal(shell.entries, 0); /* Never before the call returns. */
     struct buffer *second = buffer_new(8);
-    assert_int_equal(cluster_submit(shell.cluster, second, &index), ERR_BUSY);
+    second->length = 8;
+    memset(second->data, 2, 8);
+    assert_false(cluster_can_submit(shell.cluster));
+    assert_int_equal(cluster_submit(shell.cluster, second, &index), 0);
+    struct buffer *third = buffer_new(8);
+    assert_false(cluster_can_pipeline(shell.cluster));
+    assert_int_equal(cluster_submit(shell.cluster, third, &index), ERR_BUSY);
     shell_run_until(&shell, shell_can_submit);
-    assert_int_equal(shell.entries, 1);
-    buffer_unref(second);
+    assert_int_equal(shell.entries, 2);
+    buffer_unref(third);
     struct buffer *large = buffer_new(64 * 1024);
     large->length = 64 * 1024;
     assert_int_equal(cluster_submit(shell.cluster, large, &index), ERR_TOO_LARGE);
@@ -384,6 +389,33 @@ static void test_a_full_disk_is_survived(void **state)
     shell_close(&shell);
 }
 
+static void test_room_on_a_full_disk_is_not_given_to_two_entries(void **state)
+{
+    (void)state;
+    static struct shell shell;
+    struct buffer *entries[2];
+    uint64_t index;
+    if (directory[0] == '\0')
+        skip();
+    shell_init(&shell, directory);
+    assert_int_equal(shell_open(&shell), 0);
+    submit_until_full(&shell);
+    for (int i = 0; i < 2; i++) {
+        entries[i] = buffer_new(8192);
+        assert_non_null(entries[i]);
+        entries[i]->length = 8192;
+        memset(entries[i]->data, 7, entries[i]->length);
+    }
+    while (cluster_submit(shell.cluster, entries[0], &index) != 0) {
+        assert_true(entries[0]->length > 256);
+        entries[1]->length = entries[0]->length -= 256;
+    }
+    assert_int_equal(cluster_submit(shell.cluster, entries[1], &index), ERR_NO_SPACE);
+    buffer_unref(entries[1]);
+    shell_run_until(&shell, shell_can_submit);
+    shell_close(&shell);
+}
+
 static unsigned files_wanted;
 
 static bool has_files_wanted(struct shell *shell)
@@ -467,7 +499,7 @@ int main(void)
                                         remove_directory),
         cmocka_unit_test_setup_teardown(test_restart_hands_over_what_the_store_lacks,
                                         make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_one_entry_is_in_flight, make_directory,
+        cmocka_unit_test_setup_teardown(test_two_entries_are_in_flight_at_most, make_directory,
                                         remove_directory),
         cmocka_unit_test_setup_teardown(test_a_full_consumer_is_waited_for, make_directory,
                                         remove_directory),
@@ -477,6 +509,8 @@ int main(void)
                                         remove_directory),
         cmocka_unit_test_setup_teardown(test_a_full_disk_is_survived, mount_small_disk,
                                         unmount_small_disk),
+        cmocka_unit_test_setup_teardown(test_room_on_a_full_disk_is_not_given_to_two_entries,
+                                        mount_small_disk, unmount_small_disk),
         cmocka_unit_test_setup_teardown(test_a_short_disk_gets_old_segments_back, mount_small_disk,
                                         unmount_small_disk),
         cmocka_unit_test_setup_teardown(test_a_start_makes_room_on_a_full_disk, mount_small_disk,
