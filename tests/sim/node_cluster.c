@@ -60,6 +60,7 @@ int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_
     if (rc != 0)
         return rc == ERR_NOT_LEADER ? rc : ERR_UNAVAILABLE;
     trace(node->world, TRACE_SUBMIT, node->id, index, entry->length, 0);
+    node->world->result->totals.pipelined += unwritten > 0;
     node->in_flight = index;
     node->in_flight_bytes = entry->length;
     *ret_index = index;

@@ -47,6 +47,7 @@ struct sim_options {
     X(rebuilt, "members built from a snapshot")                                                    \
     X(copies_broken, "snapshots interrupted")                                                      \
     X(entries, "entries committed")                                                                \
+    X(pipelined, "entries submitted while another was in flight")                                  \
     X(forgotten, "entries forgotten")                                                              \
     X(messages, "messages stored")                                                                 \
     X(acknowledged, "messages acknowledged")                                                       \
