@@ -327,14 +327,14 @@ void cluster_wake(void *context)
 
 /* --- Calls -------------------------------------------------------------- */
 
-static bool accepts(const struct cluster *cluster, uint64_t uncommitted_max)
+static bool accepts(const struct cluster *cluster, uint64_t already_in_flight)
 {
     if (cluster_is_idle(cluster) || cluster->leading_term == 0 || cluster->transfer.active ||
         replica_leading(cluster->replica) != cluster->leading_term)
         return false;
     struct replica_status status = replica_status(cluster->replica);
     return !status.transferring && !status.pausing &&
-           status.commit_index + uncommitted_max >= cluster->in_flight;
+           status.commit_index + already_in_flight >= cluster->in_flight;
 }
 
 bool cluster_can_submit(const struct cluster *cluster)

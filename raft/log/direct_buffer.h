@@ -21,7 +21,7 @@ struct direct_buffer {
 /* The first `small_bytes`, a multiple of SEGMENT_BLOCK, are in ordinary pages: small writes then
  * take no huge page. Returns false if there is no memory. */
 bool direct_buffer_open(struct direct_buffer *buffer, size_t bytes, size_t small_bytes);
-/* A zeroed buffer is fine. */
+/* Also takes a struct of zeros, which was never opened. */
 void direct_buffer_close(struct direct_buffer *buffer);
 
 #endif

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A node that writes no more at a time needs no huge page. */
+/* Writes up to this size, with the last one's partial block, touch no huge page. */
 enum { SMALL_BATCH_BYTES = 2 * SEGMENT_BLOCK };
 
 struct log_writer {

@@ -7,6 +7,7 @@ first."""
 import argparse
 import contextlib
 import io
+import itertools
 import math
 import statistics
 import subprocess
@@ -43,11 +44,13 @@ def measure_turns(clusters, connections, bulk, slices):
     return rows
 
 
-def margin(ratios: list[float]) -> float:
-    """Returns half the width of the 95 % confidence interval of their median."""
-    ordered = sorted(ratios)
-    outside = max(0, int(len(ordered) / 2 - 0.98 * math.sqrt(len(ordered))))
-    return (ordered[-1 - outside] - ordered[outside]) / 2
+def format_ratio(ratios: list[float]) -> str:
+    """Returns the median and its 95 % confidence interval, which takes at least six ratios."""
+    ordered, count = sorted(ratios), len(ratios)
+    chances = itertools.accumulate(math.comb(count, below) / 2**count for below in range(count))
+    rank = sum(chance <= 0.025 for chance in chances)
+    interval = f" ({ordered[rank - 1]:.2f} to {ordered[-rank]:.2f})" if rank > 0 else ""
+    return f"{statistics.median(ordered):.2f}{interval}"
 
 
 def print_comparison(connections, bulk, rows):
@@ -58,7 +61,7 @@ def print_comparison(connections, bulk, rows):
         ratios = [a[column] / b[column] for a, b in rows]
         for side in (theirs, ours):
             cells.append(format(statistics.median(row[column] for row in side), form))
-        cells.append(f"{statistics.median(ratios):.2f} ±{margin(ratios):.2f}")
+        cells.append(format_ratio(ratios))
     for side in (theirs, ours):
         cells.append(f"{statistics.median(row[4] for row in side):.2f}")
     what = f"bulk of {bulk}" if bulk else "single"

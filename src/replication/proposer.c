@@ -283,12 +283,13 @@ static bool is_gathering(const struct proposer *proposer, uint64_t now_ms)
 
 /* Returns whether the next entry need not wait for the commit of the last one. It must be worth a
  * sync of its own, and not much smaller than the last, or many clients would make ever smaller
- * entries. Large entries wait for the disk or the line anyway. */
+ * entries. Both together are no larger than a full entry: on a thin line, a leadership transfer has
+ * to wait for them. */
 static bool is_worth_pipelining(const struct proposer *proposer)
 {
     const struct batch *batch = STAILQ_FIRST(&proposer->waiting);
     return batch->count >= proposer->crowd * 3 / 2 && batch->count >= proposer->last_count / 2 &&
-           proposer->submitted_bytes + batch->bytes.length <= 2 * BOUND_ENTRY_BYTES_TARGET;
+           proposer->submitted_bytes + batch->bytes.length <= BOUND_ENTRY_BYTES_TARGET;
 }
 
 static bool log_accepts(const struct proposer *proposer)

@@ -1,8 +1,8 @@
 /* proposer.h - batches commands into log entries and returns their results.
  *
- *   proposer_begin/_end --> open batch --(no entry in flight)--> log
- *                                                                 |
- *   done(result) <-- proposer_applied() <-- store <-- committed --+
+ *   proposer_begin/_end --> open batch --(when the log accepts)--> log
+ *                                                                   |
+ *   done(result) <-- proposer_applied() <-- store <-- committed ----+
  *
  * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
  * command is submitted at once. With many clients, a small batch waits until the last entry is

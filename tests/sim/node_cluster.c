@@ -25,13 +25,13 @@ static bool leads(const struct node *node)
            replica_leading(node->replica) == node->leading_term;
 }
 
-static bool accepts(const struct node *node, uint64_t uncommitted_max)
+static bool accepts(const struct node *node, uint64_t already_in_flight)
 {
     if (!leads(node) || node->transfer.active)
         return false;
     struct replica_status status = replica_status(node->replica);
     return !status.transferring && !status.pausing &&
-           status.commit_index + uncommitted_max >= node->in_flight;
+           status.commit_index + already_in_flight >= node->in_flight;
 }
 
 bool cluster_can_submit(const struct cluster *cluster)

@@ -286,12 +286,12 @@ static void test_largest_command_fits_any_batch(void **state)
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
 }
 
-static void test_large_entry_is_alone_in_flight(void **state)
+static void test_full_entry_is_alone_in_flight(void **state)
 {
     struct fixture *fixture = *state;
     proposer_lead(fixture->proposer, NEXT_TERM);
     fixture->cluster.in_flight = 0;
-    propose_bytes(fixture, 2 * BOUND_ENTRY_BYTES_TARGET);
+    propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET);
     assert_true(propose_many(fixture, 0));
     assert_false(propose_many(fixture, 100));
 }
@@ -385,7 +385,7 @@ int main(void)
         FIXTURE_TEST(test_second_entry_has_at_least_half_the_commands_of_the_first),
         FIXTURE_TEST(test_next_leader_commits_one_of_two_entries),
         FIXTURE_TEST(test_largest_command_fits_any_batch),
-        FIXTURE_TEST(test_large_entry_is_alone_in_flight),
+        FIXTURE_TEST(test_full_entry_is_alone_in_flight),
         FIXTURE_TEST(test_log_stays_near_the_store),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
