@@ -34,6 +34,7 @@ import {
     sessionProblem,
     type Role,
 } from './state/session.ts'
+import { reloading } from './state/unsaved.ts'
 
 interface Shown {
     title: string
@@ -131,6 +132,7 @@ class Guard extends Component<
 }
 
 function App() {
+    if (reloading.value) return null
     const known = session.value
     if (known === undefined) {
         return sessionProblem.value === undefined ? null : (

@@ -81,7 +81,7 @@ export async function settled(page) {
 
 /** Opens a page that is closed after test `t`. By then it must have asked no
  * other host for anything, broken no rule of its policy and logged no error,
- * but for those that one of `expected` matches. */
+ * but for those that one of `expected` matches, and for 401 once it signs out. */
 export async function open(t, node, address, { token, expected = [], scripts = [], ...options } = {}) {
     const context = await (
         await browser()
@@ -103,7 +103,13 @@ export async function open(t, node, address, { token, expected = [], scripts = [
         assert.equal(answer.status(), 200)
     }
     page.on('pageerror', (error) => troubles.push(error.stack ?? error.message))
+    // A poll may leave just as the cookie is deleted.
+    let signsOut = false
+    context.on('request', (request) => {
+        signsOut ||= request.method() === 'DELETE' && request.url().endsWith('/api/session')
+    })
     page.on('console', (message) => {
+        if (signsOut && /status of 401/.test(message.text())) return
         if (message.type() === 'error') troubles.push(`${message.text()} (${message.location().url})`)
     })
     const asked = new Set()

@@ -39,8 +39,12 @@ export function leave(go: () => void): void {
     else go()
 }
 
+/** Nothing is shown until the new page is there, which takes a while on a slow line. */
+export const reloading = signal(false)
+
 /** Loads the page anew for somebody else, who may not keep what is shown. */
 export function loadForAnother(): void {
     removeEventListener('beforeunload', ask)
+    reloading.value = true
     location.reload()
 }

@@ -15,6 +15,10 @@ const roles = {
     customers: everything.filter((name) => !['Tokens', 'Cluster'].includes(name)),
 }
 
+async function signOut(page) {
+    await Promise.all([page.waitForEvent('load'), press(page, 'Sign out')])
+}
+
 test('one signs in with a token, and out', async (t) => {
     const { tokens } = await world()
     const page = await visit(t, 'publishers/1', { as: 'nobody', expected: [/status of 401/] })
@@ -31,7 +35,7 @@ test('one signs in with a token, and out', async (t) => {
     assert.equal(cookie.sameSite, 'Strict')
     assert.equal(cookie.expires, -1)
     assert.ok(!cookie.value.includes(tokens.read))
-    await press(page, 'Sign out')
+    await signOut(page)
     await page.getByLabel('Token').waitFor()
     assert.deepEqual(await page.context().cookies(), [])
 })
@@ -151,13 +155,25 @@ test('nothing of one session is left for the next', async (t) => {
     const { tokens } = await world()
     const page = await visit(t, 'tokens')
     await page.getByRole('cell', { name: 'customers' }).first().waitFor()
-    await press(page, 'Sign out')
+    await signOut(page)
     await page.getByLabel('Token').fill(tokens.customers)
     await press(page, 'Sign in')
     await says(page, 'This needs the role admin; you have operate.')
     await press(page, 'Overview', 'link')
     await settled(page)
     assert.equal(await page.getByText('payments').count(), 0)
+})
+
+test('a page is empty from signing out until it has loaded anew', async (t) => {
+    const page = await visit(t, 'tokens')
+    await page.getByRole('cell', { name: 'customers' }).first().waitFor()
+    await page.evaluate(() => {
+        window.addEventListener('pagehide', () => window.sessionStorage.setItem('last', document.body.innerText))
+    })
+    // A slow line: the page has time to poll.
+    await page.route(page.url(), (route) => setTimeout(() => route.continue(), 3000))
+    await signOut(page)
+    assert.equal(await page.evaluate(() => window.sessionStorage.getItem('last')), '')
 })
 
 test('what was typed outlasts the session', async (t) => {
@@ -207,7 +223,7 @@ test('all tabs follow when one signs out, and another person in', async (t) => {
     await says(first, 'admin may admin')
     const second = await first.context().newPage()
     await second.goto('topics')
-    await press(second, 'Sign out')
+    await Promise.all([first.waitForEvent('load'), signOut(second)])
     await first.getByLabel('Token').waitFor()
     assert.equal(await first.getByText('payments').count(), 0)
     await second.getByLabel('Token').fill(tokens.customers)
