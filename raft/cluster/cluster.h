@@ -9,9 +9,9 @@
  *              committed() <-------+   in index order, exactly once per run,
  *                                      from the index after `applied_index`
  *
- * At most two entries are in flight. Until they are committed, the caller gathers commands,
- * and submits them together as the next entry (group commit). Callbacks come on the loop, never
- * before the call that caused them has returned. Thread: the loop. */
+ * At most two entries are in flight. While it cannot submit, the caller gathers commands for the
+ * next entry (group commit). Callbacks come on the loop, never before the call that caused them has
+ * returned. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_CLUSTER_H
 #define POSTOFFICE_RAFT_CLUSTER_H
 

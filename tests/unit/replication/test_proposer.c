@@ -296,6 +296,17 @@ static void test_full_entry_is_alone_in_flight(void **state)
     assert_false(propose_many(fixture, 100));
 }
 
+static void test_two_entries_in_flight_fit_a_full_one(void **state)
+{
+    struct fixture *fixture = *state;
+    proposer_lead(fixture->proposer, NEXT_TERM);
+    fixture->cluster.in_flight = 0;
+    propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET / 2);
+    assert_true(propose_many(fixture, 0));
+    propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET / 2);
+    assert_false(propose_many(fixture, 100));
+}
+
 /* While the store hangs and the log goes on, only a bounded number of bytes is accepted. */
 static void test_log_stays_near_the_store(void **state)
 {
@@ -386,6 +397,7 @@ int main(void)
         FIXTURE_TEST(test_next_leader_commits_one_of_two_entries),
         FIXTURE_TEST(test_largest_command_fits_any_batch),
         FIXTURE_TEST(test_full_entry_is_alone_in_flight),
+        FIXTURE_TEST(test_two_entries_in_flight_fit_a_full_one),
         FIXTURE_TEST(test_log_stays_near_the_store),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
