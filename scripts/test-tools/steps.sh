@@ -86,8 +86,8 @@ black_box() { # $1: the build's folder is build-$1, $2: how many, then arguments
 }
 
 # Chromium aborts all its requests when any address of its machine comes or goes, as in the
-# black-box tests that lay a network. So it gets a network of its own where permitted; without root,
-# those tests do not run either.
+# black-box tests that lay a network. So it gets a network of its own. That needs root, as those
+# tests do.
 node_tests() {
     local alone=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
     "${alone[@]}" true 2>/dev/null || alone=()

@@ -34,7 +34,7 @@ import {
     sessionProblem,
     type Role,
 } from './state/session.ts'
-import { reloading } from './state/unsaved.ts'
+import { loadForAnother, reloading } from './state/unsaved.ts'
 
 interface Shown {
     title: string
@@ -131,8 +131,20 @@ class Guard extends Component<
     }
 }
 
+/** The browser's Back and Stop cancel a reload. */
+function Reloading() {
+    return (
+        <p class="door" role="status">
+            Loading…{' '}
+            <button type="button" class="link" onClick={loadForAnother}>
+                Reload
+            </button>
+        </p>
+    )
+}
+
 function App() {
-    if (reloading.value) return null
+    if (reloading.value) return <Reloading />
     const known = session.value
     if (known === undefined) {
         return sessionProblem.value === undefined ? null : (

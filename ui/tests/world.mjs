@@ -81,7 +81,7 @@ export async function settled(page) {
 
 /** Opens a page that is closed after test `t`. By then it must have asked no
  * other host for anything, broken no rule of its policy and logged no error,
- * but for those that one of `expected` matches, and for 401 once it signs out. */
+ * except those that `expected` matches, and 401 between signing out and in. */
 export async function open(t, node, address, { token, expected = [], scripts = [], ...options } = {}) {
     const context = await (
         await browser()
@@ -104,12 +104,13 @@ export async function open(t, node, address, { token, expected = [], scripts = [
     }
     page.on('pageerror', (error) => troubles.push(error.stack ?? error.message))
     // A poll may leave just as the cookie is deleted.
-    let signsOut = false
+    let signedOut = false
     context.on('request', (request) => {
-        signsOut ||= request.method() === 'DELETE' && request.url().endsWith('/api/session')
+        if (!request.url().endsWith('/api/session') || request.method() === 'GET') return
+        signedOut = request.method() === 'DELETE'
     })
     page.on('console', (message) => {
-        if (signsOut && /status of 401/.test(message.text())) return
+        if (signedOut && /status of 401/.test(message.text())) return
         if (message.type() === 'error') troubles.push(`${message.text()} (${message.location().url})`)
     })
     const asked = new Set()

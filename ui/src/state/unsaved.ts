@@ -39,7 +39,7 @@ export function leave(go: () => void): void {
     else go()
 }
 
-/** Nothing is shown until the new page is there, which takes a while on a slow line. */
+/** The page is being loaded anew, and shows no data: its polls would get 401. */
 export const reloading = signal(false)
 
 /** Loads the page anew for somebody else, who may not keep what is shown. */

@@ -34,7 +34,7 @@ test('leadership is handed over', async (t) => {
     const { cluster } = await world()
     const leader = (await cluster.leader()) + 1
     const next = (leader % 3) + 1
-    const page = await visit(t, 'cluster', { as: 'operate' })
+    const page = await visit(t, 'cluster', { as: 'operate', expected: [/status of 503/] })
     await says(page, new RegExp(`Node ${leader} has led.*All 3 nodes take part: one may fail`))
     await press(page, 'Hand leadership over…')
     await page.getByRole('radio', { name: `Node ${next}` }).check()

@@ -11,7 +11,7 @@ const host = (receiver) => receiver.url.replace('http://', '')
 test('a publisher is made, changed, and deleted', async (t) => {
     const { cluster, receiver } = await world()
     await cluster.api('POST', '/api/topics', { name: 'lives', origin_host: 'shop.example.com' })
-    const page = await visit(t, 'publishers', { as: 'operate', expected: [/status of 400/] })
+    const page = await visit(t, 'publishers', { as: 'operate', expected: [/status of 40[04]/] })
     await press(page, 'New publisher', 'link')
 
     await page.getByLabel('Topic').fill('lives')

@@ -164,7 +164,7 @@ test('nothing of one session is left for the next', async (t) => {
     assert.equal(await page.getByText('payments').count(), 0)
 })
 
-test('a page is empty from signing out until it has loaded anew', async (t) => {
+test('a page shows no data from signing out until it has loaded anew', async (t) => {
     const page = await visit(t, 'tokens')
     await page.getByRole('cell', { name: 'customers' }).first().waitFor()
     await page.evaluate(() => {
@@ -173,7 +173,16 @@ test('a page is empty from signing out until it has loaded anew', async (t) => {
     // A slow line: the page has time to poll.
     await page.route(page.url(), (route) => setTimeout(() => route.continue(), 3000))
     await signOut(page)
-    assert.equal(await page.evaluate(() => window.sessionStorage.getItem('last')), '')
+    assert.equal(await page.evaluate(() => window.sessionStorage.getItem('last')), 'Loading… Reload')
+})
+
+test('a reload that was cancelled after signing out can be repeated', async (t) => {
+    const page = await visit(t, 'tokens')
+    // With 204 a browser stays on the old page, as after Stop.
+    await page.route(page.url(), (route) => route.fulfill({ status: 204 }), { times: 1 })
+    await Promise.all([page.waitForResponse(page.url()), press(page, 'Sign out')])
+    await press(page, 'Reload')
+    await page.getByLabel('Token').waitFor()
 })
 
 test('what was typed outlasts the session', async (t) => {
