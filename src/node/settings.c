@@ -2,6 +2,7 @@
 
 #include "base/endpoint.h"
 #include "base/memory.h"
+#include "base/process_exit.h"
 #include "base/quantity.h"
 #include "base/setting_text.h"
 #include "base/utf8.h"
@@ -470,7 +471,7 @@ static void read_environment(struct settings *settings)
             expected(&table[i], words, sizeof words);
             fprintf(stderr, "postoffice: %s is '%s', expected %s\n", name, setting_text_shown(text),
                     words);
-            exit(2);
+            process_exit(2);
         }
     }
 }

@@ -1,6 +1,7 @@
 /* Gives commands access to their flags and arguments. */
 #include "invocation.h"
 
+#include "base/process_exit.h"
 #include "base/setting_text.h"
 
 #include <assert.h>
@@ -91,7 +92,7 @@ void usage_error(const struct invocation *invocation, const char *format, ...)
         fprintf(stderr, "  For example: %.*s\n", (int)strcspn(invocation->command->example, "\n"),
                 invocation->command->example);
     fprintf(stderr, "Try `%s --help' for more information.\n", invocation->path);
-    exit(STATUS_USAGE);
+    process_exit(STATUS_USAGE);
 }
 
 uint32_t flag_node_id(const struct invocation *invocation)

@@ -1,8 +1,9 @@
 /* Parses the command line with argp, from the tables of subcommand.h. */
-#include "base/setting_text.h"
 #include "invocation.h"
 
+#include "base/process_exit.h"
 #include "base/quantity.h"
+#include "base/setting_text.h"
 #include "base/slice_parse.h"
 #include "flag_error.h"
 
@@ -189,7 +190,7 @@ static _Noreturn void answer_help(const struct invocation *invocation, int key)
         help_usage(invocation->command, invocation->path, stdout);
     else
         help_print(invocation->command, invocation->path, stdout);
-    exit(fflush(stdout) == 0 ? STATUS_DONE : STATUS_FAILED);
+    process_exit(fflush(stdout) == 0 ? STATUS_DONE : STATUS_FAILED);
 }
 
 static error_t parse_flag(int key, char *text, struct argp_state *state)

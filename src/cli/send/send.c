@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/json_scan.h"
+#include "base/process_exit.h"
 #include "base/quantity.h"
 #include "base/setting_text.h"
 
@@ -82,7 +83,7 @@ void send_make_key(const struct invocation *invocation, char key[CHECKPOINT_KEY_
     }
     if (getrandom(random_bytes, sizeof random_bytes, 0) != (ssize_t)sizeof random_bytes) {
         fprintf(stderr, "postoffice: no random bytes: %s\n", strerror(errno));
-        exit(STATUS_FAILED);
+        process_exit(STATUS_FAILED);
     }
     hex_encode(key, random_bytes, sizeof random_bytes);
 }

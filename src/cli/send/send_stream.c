@@ -8,6 +8,7 @@
  *     read lines --> request --> node --> print results --> checkpoint
  *                       ^                      |
  *                       +---- retry, smaller --+ */
+#include "base/process_exit.h"
 #include "base/utf8.h"
 #include "src/cli/term/terminal.h"
 #include "stream.h"
@@ -117,7 +118,7 @@ static void check_encoding(struct slice line)
             "postoffice: standard input is %s, but UTF-8 is expected: convert it by `iconv -f %s "
             "-t UTF-8`\n",
             encoding, encoding);
-    exit(STATUS_FAILED);
+    process_exit(STATUS_FAILED);
 }
 
 /* Sends the input up to its end. Returns false after printing an error. */

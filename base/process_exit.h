@@ -1,0 +1,16 @@
+/* process_exit.h - ends the program from code that cannot return to main(). */
+#ifndef POSTOFFICE_BASE_PROCESS_EXIT_H
+#define POSTOFFICE_BASE_PROCESS_EXIT_H
+
+#include <stdio.h>
+#include <unistd.h>
+
+/* Flushes the streams, and skips LeakSanitizer: it would report the callers' memory whenever their
+ * pointers happen to be overwritten. */
+static inline _Noreturn void process_exit(int status)
+{
+    fflush(NULL);
+    _exit(status);
+}
+
+#endif
