@@ -274,7 +274,7 @@ void cluster_on_wake(void *context)
  * dead. */
 static void warn_if_paused(const struct cluster *cluster, uint64_t now_ms)
 {
-    uint64_t due_ms = cluster->armed_ms;
+    uint64_t due_ms = cluster->due_ms;
     if (due_ms != 0 && cluster->members_count > 0 &&
         now_ms >= due_ms + cluster->options.election_timeout_ms / 2)
         LOG_WARN("raft", "the process was paused; check the machine's CPU and memory",
@@ -288,6 +288,7 @@ void cluster_on_timer(uv_timer_t *timer)
     uint64_t now = clock_ms();
     warn_if_paused(cluster, now);
     cluster->armed_ms = 0;
+    cluster->due_ms = cluster_is_idle(cluster) ? 0 : now;
     if (!member_has_log(cluster->state) && !cluster->failed)
         initial_tick(cluster, now);
     if (cluster_is_idle(cluster))
@@ -314,7 +315,10 @@ static void arm(struct cluster *cluster)
     deadline = calls < deadline ? calls : deadline;
     if (cluster->armed_ms != 0 && cluster->armed_ms <= deadline)
         return;
+    /* The new deadline would hide a pause that has just ended. */
+    warn_if_paused(cluster, now);
     cluster->armed_ms = deadline > now ? deadline : now;
+    cluster->due_ms = cluster->armed_ms;
     uv_update_time(cluster->loop);
     uv_timer_start(&cluster->timer, cluster_on_timer, cluster->armed_ms - now, 0);
 }

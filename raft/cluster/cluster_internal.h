@@ -116,6 +116,7 @@ struct cluster {
     struct wakeup wake;
     uv_timer_t timer;
     uint64_t armed_ms; /* When the timer fires; 0: it is not running. */
+    uint64_t due_ms;   /* Start of a pause: armed_ms, or the start of the timer's callback. */
 
     bool closing;
     bool failed;

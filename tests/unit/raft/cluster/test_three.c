@@ -3,6 +3,7 @@
 #include "tests/unit/raft/trio.h"
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "raft/cluster/cluster_internal.h"
 #include "raft/core/replica_core.h"
 #include "raft/log/segment_file.h"
@@ -623,6 +624,49 @@ static void test_who_asks_a_member_that_stands_still_is_told(void **state)
     assert_int_equal(answer_code, ERR_UNKNOWN_OUTCOME);
 }
 
+static void stand_still(void *context, int rc, const struct cluster_answer *answer)
+{
+    (void)context, (void)rc, (void)answer;
+    uv_sleep((unsigned)trio.options.election_timeout_ms);
+}
+
+/* Returns a follower, which has just asked the leader something and gets no answer. */
+static struct cluster *follower_that_asks(cluster_answered done)
+{
+    trio_open_all(&trio);
+    trio_submit(&trio, 10, 100);
+    trio_agree(&trio);
+    struct trio_member *leader = trio_leader(&trio);
+    struct cluster *follower = trio.members[other_than(leader->number)].cluster;
+    struct buffer *body = buffer_new(1);
+    body->length = 1;
+    leader->keeps_requests = true;
+    assert_int_equal(cluster_request(follower, leader->number + 1, body, 1, done, NULL), 0);
+    buffer_unref(body);
+    return follower;
+}
+
+static void test_a_pause_inside_the_timer_is_logged(void **state)
+{
+    (void)state;
+    struct cluster *follower = follower_that_asks(stand_still);
+    uint64_t warnings = logger_figures().lines[LOGGER_WARN];
+    uv_sleep(2);
+    cluster_on_timer(&follower->timer);
+    assert_true(logger_figures().lines[LOGGER_WARN] > warnings);
+}
+
+static void test_a_pause_is_logged_though_the_timer_is_moved_first(void **state)
+{
+    (void)state;
+    struct cluster *follower = follower_that_asks(on_no_answer);
+    uint64_t warnings = logger_figures().lines[LOGGER_WARN];
+    uv_sleep(3 * (unsigned)trio.options.election_timeout_ms);
+    cluster_pump(follower);
+    cluster_on_timer(&follower->timer);
+    assert_true(logger_figures().lines[LOGGER_WARN] > warnings);
+}
+
 /* --- Status ------------------------------------------------------------- */
 
 static unsigned state_of(unsigned node_id)
@@ -923,6 +967,8 @@ int main(void)
         TEST(test_a_short_timeout_ends_no_leader_whose_disk_hangs),
         TEST(test_a_leader_that_stood_still_does_not_blame_its_disk),
         TEST(test_who_asks_a_member_that_stands_still_is_told),
+        TEST(test_a_pause_inside_the_timer_is_logged),
+        TEST(test_a_pause_is_logged_though_the_timer_is_moved_first),
         TEST(test_the_leader_knows_its_members),
         TEST(test_requests_are_answered),
         TEST(test_requests_without_answer_are_unknown),
