@@ -8,6 +8,7 @@ import threading
 import time
 
 from history import History
+from load import STARTED
 from node import Node, wait_until
 
 
@@ -160,6 +161,7 @@ class ClusterWriters:
         ]
 
     def start(self):
+        STARTED.append(self._stop)
         for thread in self._threads:
             thread.start()
         return self

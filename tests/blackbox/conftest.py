@@ -8,6 +8,7 @@ import pytest
 import node as node_module
 from certificates import Authority
 from cluster import Cluster
+from load import stop_all_writers
 from name_server import NameServer, why_not
 from node import Node
 from receiver import Receiver
@@ -48,6 +49,12 @@ def data_on_disk(request, monkeypatch):
     """In memory a sync takes no time, and a direct write needs no alignment."""
     if request.node.get_closest_marker("on_disk"):
         monkeypatch.setattr(node_module, "DATA", None)
+
+
+@pytest.fixture(autouse=True)
+def no_writer_outlives_its_test():
+    yield
+    stop_all_writers()
 
 
 class Nodes:

@@ -5,6 +5,14 @@ import json
 import threading
 import time
 
+# The stop events of all writers. One that a failed test leaves running would fail the next tests.
+STARTED = []
+
+
+def stop_all_writers():
+    while STARTED:
+        STARTED.pop().set()
+
 
 class Writers:
     """Each thread publishes numbered payloads one after the other. A 201 is a
@@ -27,6 +35,7 @@ class Writers:
         ]
 
     def start(self):
+        STARTED.append(self._stop)
         for thread in self._threads:
             thread.start()
         return self
