@@ -11,6 +11,9 @@ from history import History
 from load import STARTED
 from node import Node, wait_until
 
+# With these flags, a machine that pauses the nodes for a second causes no election.
+PATIENT = ("--election-timeout-ms=3000", "--heartbeat-ms=100")
+
 
 class Cluster:
     def __init__(self, *flags, size=3, make=Node):

@@ -291,15 +291,19 @@ class Node:
 
     # ---- What most tests begin with; each asserts that it worked ----
 
-    def topic(self, name="orders", **more):
-        answer = self.post(
-            "/api/topics", {"name": name, "origin_host": "example.com", **more}
-        )
+    def _create(self, path, body):
+        """Repeats it after a 503, as clients do: a busy machine can cause an election."""
+        deadline = time.monotonic() + PATIENCE
+        while (answer := self.post(path, body)).status == 503 and time.monotonic() < deadline:
+            time.sleep(0.1)
         assert answer.status == 201, answer
         return answer.json()["data"]
 
+    def topic(self, name="orders", **more):
+        return self._create("/api/topics", {"name": name, "origin_host": "example.com", **more})
+
     def publisher(self, target, topic="orders", **more):
-        answer = self.post(
+        return self._create(
             "/api/publishers",
             {
                 "topic": topic,
@@ -311,8 +315,6 @@ class Node:
                 **more,
             },
         )
-        assert answer.status == 201, answer
-        return answer.json()["data"]
 
     def publish(self, payload, topic="orders", attributes=None, **options):
         answer = self.post(

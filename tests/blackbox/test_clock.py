@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 import pytest
-from cluster import Cluster
+from cluster import PATIENT, Cluster
 from node import Node, wait_until
 from test_feature_level import wait_level
 
@@ -39,7 +39,7 @@ def new_cluster():
     """Founded by a node whose clock is right: the log's clock never runs back,
     and the first leader sets it."""
     while True:
-        cluster = Cluster(make=make_node).start()
+        cluster = Cluster(*PATIENT, make=make_node).start()
         if cluster.wait_leader() is not cluster.nodes[0]:
             return cluster
         cluster.close()
@@ -184,7 +184,7 @@ def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, o
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_cluster_whose_clocks_all_jump(receiver, tmp_path):
     clock = Clock(tmp_path, "-40d")
-    cluster = Cluster(make=lambda _, *flags: Node(*flags, prefix=clock.prefix)).start()
+    cluster = Cluster(*PATIENT, make=lambda _, *flags: Node(*flags, prefix=clock.prefix)).start()
     try:
         leader = cluster.wait_leader()
         waiting, old = before_the_jump(leader, receiver)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, ClusterWriters, standing_still
+from cluster import PATIENT, Cluster, ClusterWriters, standing_still
 from node import SANITIZED, wait_until
 from receiver import hang, ok, slow
 
@@ -34,7 +34,7 @@ def three(request):
 @pytest.fixture(scope="module")
 def three_patient(request):
     """Here no election comes from a machine that is busy with other things."""
-    yield from shared_by_all(request, "--election-timeout-ms=3000", "--heartbeat-ms=100")
+    yield from shared_by_all(request, *PATIENT)
 
 
 def whole_again(cluster):
@@ -157,11 +157,12 @@ def test_stopped_leader_is_replaced(cluster, name, new_receiver):
     for _ in range(1 if SANITIZED else 2):
         writers.wait_count(100)
         leader = cluster.wait_leader()
+        warnings = leader.log().count("the process was paused")
         with standing_still(leader):
             cluster.wait_leader(among=cluster.others(leader))
             writers.wait_count(8)
         wait_until(leader.ready, "it follows")
-        wait_until(lambda: "the process was paused" in leader.log(), "it has noticed")
+        wait_until(lambda: leader.log().count("the process was paused") > warnings, "it warns")
     settle(cluster, receiver, writers, 2)
 
 

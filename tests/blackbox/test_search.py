@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 import pytest
 
-from cluster import Cluster
+from cluster import PATIENT, Cluster
 from node import wait_until
 from receiver import Reply, fail, ok
 from test_message_list import walk
@@ -238,7 +238,7 @@ def test_the_index_comes_again(node, harm):
 
 
 def test_any_node_finds_what_was_acknowledged(request, receiver):
-    cluster = Cluster()
+    cluster = Cluster(*PATIENT)
     request.addfinalizer(lambda: [node.remove() for node in cluster.nodes])
     cluster.start()
     try:
