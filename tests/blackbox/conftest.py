@@ -152,8 +152,10 @@ def new_cluster(request):
 
     def make(*flags, **options):
         clusters.append(Cluster(*flags, **options))
+        make.nodes += clusters[-1].nodes
         return clusters[-1].start()
 
+    make.nodes = []  # A failure shows their logs.
     yield make
     for made in clusters:
         made.close()

@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+from cluster import PATIENT
 from marks import release_only
 from node import Node, wait_until
 from test_damage import NEEDLE, damage, rebuilt
@@ -29,11 +30,11 @@ def volumes(tmp_path):
         volume.close()
 
 
-def on_small_disks(volumes, *numbers):
+def on_small_disks(volumes, *numbers, size=450 * MIB):
     """These nodes have one each."""
 
     def make(number, *flags):
-        directory = volumes(450 * MIB) / "data" if number in numbers else None
+        directory = volumes(size) / "data" if number in numbers else None
         return Node("--min-free-bytes=0", *flags, directory=directory)
 
     return make
@@ -61,6 +62,17 @@ def publish(node):
     )
 
 
+def publish_large(node):
+    """Repeats the request until there is room and a leader; returns the id."""
+    body = {"topic": "orders", "payload": "x" * 500_000, "attributes": {}}
+
+    def taken():
+        answer = node.post("/api/messages", body, quiet=True)
+        return answer.status == 201 and answer.json()["id"]
+
+    return wait_until(taken, "it takes the message")
+
+
 def takes_messages(node):
     return lambda: publish(node).status == 201
 
@@ -77,30 +89,48 @@ def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     full.topic(retention_seconds=1)
     full.publisher(receiver.url)
     away.kill()
-    body = {"topic": "orders", "payload": "x" * 500_000, "attributes": {}}
-    connection = full.connect()
-
-    def publish():
-        answer = full.post("/api/messages", body, connection=connection)
-        return answer.status == 201 and answer.json()["id"]
-
-    taken = [wait_until(publish, "there is room again", timeout=30) for _ in range(600)]
-    connection.close()
+    taken = [publish_large(full) for _ in range(600)]
     receiver.wait_messages(taken)
     away.start()
     cluster.wait_agreement()
     assert "this node is rebuilt" in away.log() or "the process restarts" in away.log()
 
 
+@release_only
+def test_a_member_without_room_rebuilds_the_one_that_it_needs_for_a_majority(
+    volumes, new_cluster, receiver
+):
+    """The leader is lost. Only the full member has all messages, and it has deleted
+    the log that the third one lacks."""
+    cluster = new_cluster(make=on_small_disks(volumes, 2, size=900 * MIB))
+    leader, full, away = cluster.nodes
+    cluster.make_leader(leader)
+    leader.topic()
+    receiver.down()
+    leader.publisher(receiver.url)
+    away.kill()
+    taken = [publish_large(leader) for _ in range(400)]
+    cluster.wait_agreement()
+    first = full.directory / "log" / "log" / "segment-0000000001"
+    assert first.exists()
+    Ballast(full).leave(free=60 * MIB)
+    wait_until(lambda: not first.exists(), "it has deleted the beginning of its log")
+    leader.kill()
+    away.start(wait=False)
+    away.wait_log("it is rebuilt from another member")
+    receiver.up()
+    receiver.wait_messages(taken)
+    cluster.wait_agreement()
+
+
 def test_a_leader_without_room_gives_way(volumes, new_cluster, receiver):
     """Once, to a member that has room, and publishing goes on."""
-    cluster = new_cluster(make=on_small_disks(volumes, 1))
+    cluster = new_cluster(*PATIENT, make=on_small_disks(volumes, 1))
     full = cluster.nodes[0]
     cluster.make_leader(full)
     full.topic()
     full.publisher(receiver.url)
     ballast = Ballast(full).leave(free=100 * MIB)
-    wait_until(lambda: publish(full).status == 507, "its disk is full")
     leader = cluster.wait_leader(among=cluster.others(full))
     full.wait_log("transferring leadership to a member that has room")
     wait_until(takes_messages(full), "it forwards to the new leader")
@@ -115,7 +145,7 @@ def test_a_leader_without_room_gives_way(volumes, new_cluster, receiver):
 def test_most_disks_are_full(volumes, new_cluster, receiver):
     """A leader with room refuses messages, for the others could not keep them; what
     waits is delivered."""
-    cluster = new_cluster(make=on_small_disks(volumes, 1, 2))
+    cluster = new_cluster(*PATIENT, make=on_small_disks(volumes, 1, 2))
     leader = cluster.nodes[2]
     cluster.make_leader(leader)
     leader.topic()

@@ -6,7 +6,7 @@ import time
 
 from cluster import ClusterWriters
 from marks import release_only
-from node import Node, run_program, wait_until
+from node import PATIENCE, Node, run_program, wait_until
 
 TIMES = ["--election-timeout-ms=600", "--heartbeat-ms=60"]
 
@@ -91,8 +91,9 @@ def test_a_node_that_begins_anew_can_be_stopped(cluster):
         shutil.rmtree(lost.directory)
         told = lost.log().count(words)
         lost.start(wait=False)
-        while lost.log().count(words) == told:
-            assert lost.process.poll() is None
+        deadline = time.monotonic() + PATIENCE
+        while lost.log().count(words) == told:  # Without sleeping: the moment is short.
+            assert lost.process.poll() is None and time.monotonic() < deadline
         assert lost.stop() == 0
 
 

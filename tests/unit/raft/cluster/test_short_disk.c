@@ -52,6 +52,13 @@ static void shorten_disk(const struct trio_member *member)
     short_directory = status.st_ino;
 }
 
+static const struct trio_member *roomy; /* The follower whose disk is not short. */
+
+static bool roomy_has_all(struct trio *all)
+{
+    return roomy->last_index >= all->acknowledged;
+}
+
 /* The follower's disk is short after so many entries; the leader dies after more. */
 static void play(unsigned before, unsigned after)
 {
@@ -63,6 +70,9 @@ static void play(unsigned before, unsigned after)
     unsigned leader = trio_leader(&trio)->number;
     shorten_disk(&trio.members[(leader + 1) % TRIO]);
     submit(after);
+    /* A short disk keeps no log for others, and a trio cannot send snapshots. */
+    roomy = &trio.members[(leader + 2) % TRIO];
+    trio_run_until(&trio, roomy_has_all, "all entries on the other follower");
     trio_stop(&trio, leader);
     submit(20);
     trio_agree(&trio);
