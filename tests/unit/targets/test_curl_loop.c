@@ -93,7 +93,8 @@ static void listen_here(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof address;
-    crowd.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    /* It must not block the loop: on a busy machine, that leaves connections for a later turn. */
+    crowd.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(bind(crowd.listener, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(crowd.listener, REQUESTS), 0);
     getsockname(crowd.listener, (struct sockaddr *)&address, &length);
