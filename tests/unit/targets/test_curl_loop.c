@@ -117,6 +117,8 @@ static int open_crowd(void **state)
         transfer->allows = allows;
         curl_easy_setopt(transfer->easy, CURLOPT_URL, crowd.url);
         curl_easy_setopt(transfer->easy, CURLOPT_PROXY, "");
+        /* Keeps this timer out of the test: libcurl serves all that are due in one call. */
+        curl_easy_setopt(transfer->easy, CURLOPT_HAPPY_EYEBALLS_TIMEOUT_MS, 100000L);
         curl_easy_setopt(transfer->easy, CURLOPT_HEADERFUNCTION, on_header);
         curl_loop_prepare(crowd.curl, transfer);
         curl_loop_add(transfer);
