@@ -37,10 +37,12 @@ def pytest_runtest_makereport(item):
     report = (yield).get_result()
     if not report.failed:
         return
+    shown = set()
     for name, value in item.funcargs.items():
-        nodes = getattr(value, "nodes", [value])
-        for node in nodes:
-            if isinstance(node, Node):
+        groups = getattr(value, "clusters", [value])
+        for node in (n for group in groups for n in getattr(group, "nodes", [group])):
+            if isinstance(node, Node) and node not in shown:
+                shown.add(node)
                 report.sections.append((f"{name} on {node.url}", node.story()))
 
 
@@ -152,10 +154,9 @@ def new_cluster(request):
 
     def make(*flags, **options):
         clusters.append(Cluster(*flags, **options))
-        make.nodes += clusters[-1].nodes
         return clusters[-1].start()
 
-    make.nodes = []  # A failure shows their logs.
+    make.clusters = clusters  # A failure shows their logs.
     yield make
     for made in clusters:
         made.close()

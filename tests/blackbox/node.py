@@ -292,8 +292,9 @@ class Node:
     # ---- What most tests begin with; each asserts that it worked ----
 
     def _create(self, path, body):
-        """Repeats it after a 503, as clients do: a busy machine can cause an election."""
-        deadline = time.monotonic() + PATIENCE
+        """A member repeats it after a 503: a busy machine can cause an election."""
+        member = any(flag.startswith("--node-id") for flag in map(str, self.flags))
+        deadline = time.monotonic() + (PATIENCE if member else 0)
         while (answer := self.post(path, body)).status == 503 and time.monotonic() < deadline:
             time.sleep(0.1)
         assert answer.status == 201, answer

@@ -43,8 +43,8 @@ def on_small_disks(volumes, *numbers, size=450 * MIB):
 class Ballast:
     """Something else that takes space on a node's disk."""
 
-    def __init__(self, node):
-        self.path = node.directory.parent / "ballast"
+    def __init__(self, node, name="ballast"):
+        self.path = node.directory.parent / name
 
     def leave(self, free):
         taken = shutil.disk_usage(self.path.parent).free - free
@@ -67,7 +67,8 @@ def publish_large(node):
     body = {"topic": "orders", "payload": "x" * 500_000, "attributes": {}}
 
     def taken():
-        answer = node.post("/api/messages", body, quiet=True)
+        answer = node.post("/api/messages", body)
+        assert answer.status in (201, 429, 503, 504, 507), answer
         return answer.status == 201 and answer.json()["id"]
 
     return wait_until(taken, "it takes the message")
@@ -109,13 +110,14 @@ def test_a_member_without_room_rebuilds_the_one_that_it_needs_for_a_majority(
     receiver.down()
     leader.publisher(receiver.url)
     away.kill()
-    taken = [publish_large(leader) for _ in range(400)]
+    taken = [publish_large(leader) for _ in range(350)]
     cluster.wait_agreement()
     first = full.directory / "log" / "log" / "segment-0000000001"
     assert first.exists()
     Ballast(full).leave(free=60 * MIB)
     wait_until(lambda: not first.exists(), "it has deleted the beginning of its log")
     leader.kill()
+    Ballast(full, "more").leave(free=50 * MIB)  # The deleted log has left room.
     away.start(wait=False)
     away.wait_log("it is rebuilt from another member")
     receiver.up()
@@ -130,13 +132,14 @@ def test_a_leader_without_room_gives_way(volumes, new_cluster, receiver):
     cluster.make_leader(full)
     full.topic()
     full.publisher(receiver.url)
+    taken = [full.publish(number)["id"] for number in range(10)]
     ballast = Ballast(full).leave(free=100 * MIB)
     leader = cluster.wait_leader(among=cluster.others(full))
     full.wait_log("transferring leadership to a member that has room")
     wait_until(takes_messages(full), "it forwards to the new leader")
     term = cluster.told_by(leader)["term"]
     ballast.remove()
-    full.publish(2)
+    receiver.wait_messages([*taken, full.publish(2)["id"]])
     cluster.wait_agreement()
     assert cluster.told_by(leader)["term"] == term
     assert not any(request.marked for request in receiver.arrived())

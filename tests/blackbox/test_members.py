@@ -92,7 +92,8 @@ def test_a_node_that_begins_anew_can_be_stopped(cluster):
         told = lost.log().count(words)
         lost.start(wait=False)
         deadline = time.monotonic() + PATIENCE
-        while lost.log().count(words) == told:  # Without sleeping: the moment is short.
+        # No sleep: SIGTERM must arrive during the restart.
+        while lost.log().count(words) == told:
             assert lost.process.poll() is None and time.monotonic() < deadline
         assert lost.stop() == 0
 

@@ -93,7 +93,7 @@ static void listen_here(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof address;
-    /* It must not block the loop: on a busy machine, that leaves connections for a later turn. */
+    /* Non-blocking: on a busy machine, libcurl may connect only in a later turn of the loop. */
     crowd.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     assert_int_equal(bind(crowd.listener, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(crowd.listener, REQUESTS), 0);
