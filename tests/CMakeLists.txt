@@ -33,8 +33,10 @@ set_source_files_properties(${naive_sources} PROPERTIES
 unit_tests(base base PkgConfig::JANSSON)
 unit_tests(model model)
 unit_tests(storage storage)
+# scripts/test runs these at the lowest priority, where they may get a twentieth of a processor.
+set(simulation TIMEOUT 1200 LABELS simulation)
 # A rule off at a time, as in the simulation: nothing for a sanitizer.
-set_tests_properties(storage/test_twists PROPERTIES LABELS simulation)
+set_tests_properties(storage/test_twists PROPERTIES ${simulation})
 unit_tests(raft raftlog)
 # How much is written at once.
 target_link_options(raft_test_preparer PRIVATE -Wl,--wrap=disk_write)
@@ -117,7 +119,7 @@ endforeach()
 # one. More of them: scripts/simulate, scripts/test.
 function(sim_test name)
     add_test(NAME sim/${name} COMMAND sim --jobs 2 ${ARGN})
-    set_tests_properties(sim/${name} PROPERTIES TIMEOUT 300 LABELS simulation)
+    set_tests_properties(sim/${name} PROPERTIES ${simulation})
 endfunction()
 function(sim_mutant mutant seeds)
     sim_test(without/${mutant} --mutant ${mutant} --expect-red --seeds ${seeds}
