@@ -107,6 +107,7 @@ int node_open_cluster(struct node *node, struct error *error)
                                                     : CLUSTER_START_ANY,
         .election_timeout_ms = node->settings->election_timeout_ms,
         .heartbeat_ms = node->settings->heartbeat_ms,
+        .segment_bytes = node->settings->segment_bytes,
         .level = FEATURE_LEVEL_KNOWN,
         .applied_index = store_applied_index(node->store),
     };

@@ -476,6 +476,19 @@ static void read_environment(struct settings *settings)
     }
 }
 
+/* Small segments make a new node cheap. This is no setting, because it also limits an entry. */
+static const char segment_variable[] = "POSTOFFICE_TEST_SEGMENT_BYTES";
+
+static void read_segment_bytes(struct settings *settings)
+{
+    const char *text = setting_text_variable(segment_variable, false);
+    if (text != NULL && !quantity_parse(text, QUANTITY_BYTES, &settings->segment_bytes)) {
+        fprintf(stderr, "postoffice: %s is '%s', expected a size\n", segment_variable,
+                setting_text_shown(text));
+        process_exit(2);
+    }
+}
+
 struct flag settings_flags[SETTINGS + 1];
 
 void settings_init(void)
@@ -552,6 +565,7 @@ void settings_parse(struct settings *settings, const struct invocation *invocati
 {
     set_defaults(settings);
     read_environment(settings);
+    read_segment_bytes(settings);
     for (unsigned i = 0; i < invocation->value_count; i++) {
         const struct invocation_value *value = &invocation->values[i];
         take_flag(settings, (unsigned)(value->flag - settings_flags), value->text, invocation);
@@ -574,9 +588,9 @@ static void warn_of_unknown(const char *name, const char *similar)
 
 void settings_warn(void)
 {
-    /* Variables of the client subcommands, and the secret. */
+    /* Variables of the client subcommands and of tests, and the secret. */
     static const char *const others[] = {"POSTOFFICE_URL", "POSTOFFICE_TOKEN", "POSTOFFICE_CA_FILE",
-                                         "POSTOFFICE_CLUSTER_SECRET"};
+                                         "POSTOFFICE_CLUSTER_SECRET", segment_variable};
     enum { OTHERS = sizeof others / sizeof others[0] };
     const char *known[SETTINGS + OTHERS + 1] = {0};
     char own[SETTINGS][64];

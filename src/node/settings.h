@@ -58,6 +58,7 @@ struct settings {
     enum secure_mode cluster_tls;
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms;
+    uint64_t segment_bytes;      /* Of the log, for tests; 0: the default. */
     const char *api_tokens_file; /* NULL: none. */
     const char *tls_certificate; /* NULL: the API is served without TLS. */
     const char *tls_key;
