@@ -33,8 +33,7 @@ set_source_files_properties(${naive_sources} PROPERTIES
 unit_tests(base base PkgConfig::JANSSON)
 unit_tests(model model)
 unit_tests(storage storage)
-# scripts/test runs these at the lowest priority, where they may get a twentieth of a processor.
-set(simulation TIMEOUT 1200 LABELS simulation)
+set(simulation TIMEOUT 300 LABELS simulation)
 # A rule off at a time, as in the simulation: nothing for a sanitizer.
 set_tests_properties(storage/test_twists PROPERTIES ${simulation})
 unit_tests(raft raftlog)
@@ -46,6 +45,11 @@ target_link_options(raft_test_short_disk PRIVATE -Wl,--wrap=fstatvfs)
 target_link_options(raft_test_stale_read PRIVATE -Wl,--wrap=replica_receive)
 target_link_options(raft_test_stale_verdict PRIVATE
     -Wl,--wrap=replica_receive)
+# These wait longest, for elections, so they start first.
+foreach(name trio_followers trio_leaders trio_requests trio_pauses trio_founding member_state
+        first_start stale_read stale_verdict short_disk addresses)
+    set_tests_properties(raft/test_${name} PROPERTIES COST 100)
+endforeach()
 unit_tests(wire wire)
 unit_tests(http http PkgConfig::JANSSON)
 unit_tests(delivery delivery)

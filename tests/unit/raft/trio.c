@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-enum { PATIENCE_MS = 30000 };
+enum { PATIENCE_MS = 60000 };
 
 /* --- What a member says ------------------------------------------------- */
 
@@ -119,7 +119,8 @@ void trio_init(struct trio *trio)
         .secret = slice_text("a secret of three"),
         .members = trio->addresses,
         .members_count = TRIO,
-        .election_timeout_ms = 500,
+        /* A machine that stalls for a second or two must cause no election. */
+        .election_timeout_ms = getenv("POSTOFFICE_TEST_DEFAULTS") != NULL ? 1000 : 3000,
         .heartbeat_ms = 50,
         .segment_bytes = 1024 * 1024,
     };
@@ -258,6 +259,11 @@ struct trio_member *trio_leader(struct trio *trio)
             leader = member;
     }
     return leader;
+}
+
+unsigned trio_next(unsigned number)
+{
+    return (number + 1) % TRIO;
 }
 
 static bool has_leader(struct trio *trio)

@@ -44,7 +44,7 @@ struct trio {
     const char *waits_for; /* Said when it does not come to hold. */
 };
 
-/* New directories and free ports; short timeouts. */
+/* New directories and free ports. */
 void trio_init(struct trio *trio);
 /* Closes what is open, and removes the directories. */
 void trio_close(struct trio *trio);
@@ -57,11 +57,13 @@ void trio_move(struct trio *trio, unsigned number);
 /* Its directory is empty again. */
 void trio_wipe(struct trio *trio, unsigned number);
 
-/* Runs the loop until the condition holds; fails the test after 30 s. */
+/* Runs the loop until the condition holds; fails the test after 60 s. */
 void trio_run_until(struct trio *trio, bool (*holds)(struct trio *trio), const char *words);
 /* For so long, whatever happens. */
 void trio_run_for(struct trio *trio, uint64_t ms);
 
+/* Returns the number of another member. */
+unsigned trio_next(unsigned number);
 /* The member that leads in the highest term; NULL: none. */
 struct trio_member *trio_leader(struct trio *trio);
 /* Waits for one. */
