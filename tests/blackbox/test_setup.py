@@ -159,7 +159,7 @@ class Machine:
         self.program("rpm", "true")
         self.program("dpkg-query", "printf installed")
         here = self.folder
-        self.program(name, f'echo "$*" >>{here}/calls; cp {here}/lmdb.absent {here}/lmdb.pc')
+        self.program(name, f'echo "$*" >>{here}/calls; cp -v {here}/lmdb.absent {here}/lmdb.pc')
 
     def setup(self):
         return run(ROOT / "scripts/setup", PATH=self.folder, PKG_CONFIG_LIBDIR=self.folder,
@@ -183,6 +183,14 @@ def test_only_what_is_missing_is_installed(lacking, manager, package):
     assert calls.split()[-1] == package
     assert lacking.setup().returncode == 0
     assert (lacking.folder / "calls").read_text() == calls
+
+
+def test_the_output_of_a_failed_installation_is_shown(lacking):
+    lacking.manager("apt-get")
+    lacking.program("apt-get", "echo the disk is full; exit 100")
+    done = lacking.setup()
+    assert done.returncode == 1
+    assert "the disk is full\nsetup: cannot install liblmdb-dev" in done.stderr
 
 
 def test_without_a_package_manager_it_is_named_and_installing_helps(lacking):
@@ -213,3 +221,34 @@ def test_cmake_refuses_lmdb_1_until_it_is_replaced(lacking):
     (lacking.folder / "lmdb.absent").rename(lacking.folder / "lmdb.pc")
     assert lacking.configure().returncode == 0
     assert "-Werror" not in (lacking.folder / "build/compile_commands.json").read_text()
+
+
+# ---- The build of scripts/run ----
+
+
+@pytest.fixture(params=["Unix Makefiles", "Ninja"])
+def build(tmp_path, request):
+    """Runs scripts/run on a project that has this one source, up to the start of its nodes."""
+    (tmp_path / "scripts").mkdir()
+    shutil.copy(ROOT / "scripts/run", tmp_path / "scripts")
+    (tmp_path / "scripts/setup").symlink_to(shutil.which("true"))
+    (tmp_path / "CMakeLists.txt").write_text(
+        "cmake_minimum_required(VERSION 3.25)\nproject(p C)\nadd_executable(postoffice main.c)\n"
+    )
+
+    def call(source):
+        (tmp_path / "main.c").write_text(source)
+        return run(tmp_path / "scripts/run", "--nodes=3", "--", "--node-id=1",
+                   POSTOFFICE_BINARY="", CMAKE_GENERATOR=request.param)  # fmt: skip
+
+    return call
+
+
+def test_a_build_prints_one_line_and_all_of_them_if_it_fails(build):
+    done = build("int main(void) { return undeclared; }")
+    assert done.returncode == 1
+    assert "Configuring done" in done.stderr and "return undeclared" in done.stderr
+    assert done.stderr.endswith("cannot build build/postoffice: see above, or build/run.log.\n")
+    done = build("int main(void) { return 0; }")
+    assert done.stdout == "run: building build/postoffice: 50%, linking (about a minute)\n"
+    assert done.stderr == "run: --node-id cannot be the same on several nodes.\n"
