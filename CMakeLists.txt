@@ -15,6 +15,10 @@ set(POSTOFFICE_SANITIZE "" CACHE STRING "For -fsanitize=, such as address,undefi
 
 # Assertions state what must never be false; they stay on in a release.
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+# Line numbers are enough for tests, and are quicker to compile and to link.
+if(POSTOFFICE_TESTS)
+    string(APPEND CMAKE_C_FLAGS_RELEASE " -g1")
+endif()
 # The objects also have plain code, so that only the program takes a minute to link.
 if(POSTOFFICE_LTO AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-flto -ffat-lto-objects)

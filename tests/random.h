@@ -20,12 +20,12 @@ static inline uint32_t random_below(uint64_t *state, uint32_t below)
     return (uint32_t)(random_number(state) % below);
 }
 
-/* Returns and prints the seed: POSTOFFICE_TEST_SEED, or the default. */
+/* Returns and prints the seed: POSTOFFICE_SEED, or the default. */
 static inline uint64_t random_seed(uint64_t default_seed)
 {
-    const char *text = getenv("POSTOFFICE_TEST_SEED");
+    const char *text = getenv("POSTOFFICE_SEED");
     uint64_t seed = text == NULL ? default_seed : strtoull(text, NULL, 10);
-    printf("POSTOFFICE_TEST_SEED=%llu\n", (unsigned long long)seed);
+    printf("POSTOFFICE_SEED=%llu\n", (unsigned long long)seed);
     return seed;
 }
 

@@ -5,6 +5,10 @@ on:
 permissions:
   contents: read
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+  nightly:
+    uses: ./.github/workflows/nightly.yml
   build:
     strategy:
       matrix:
@@ -26,13 +30,14 @@ jobs:
           path: packages/*/
           if-no-files-found: error
   publish:
-    needs: build
+    needs: [test, nightly, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
         with:
+          pattern: ubuntu-*
           merge-multiple: true
       # It fails if the tag is not the version in CMakeLists.txt.
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag "${GITHUB_REF_NAME#v}"/*

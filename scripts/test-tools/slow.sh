@@ -2,10 +2,6 @@
 # The suites of `scripts/test --slow` and `--kubernetes`. They need Debian 12 and root.
 
 slow_suites=(analyzer builds blackbox weather released manifests newest release image machines)
-# What must behave the same with every version of the libraries.
-of_libraries=(tests/blackbox/test_{delivery,failures,connections,kept_connections,names}.py
-    tests/blackbox/test_{target_proxy,https_targets,client_certificates,http2,tls}.py
-    tests/blackbox/test_{cluster,cluster_tls,open_files}.py)
 
 # Prints the folder that has these packages of conda-forge.
 from_conda() { # $1: a name for it, then the packages
@@ -26,17 +22,12 @@ slow_builds() {
 }
 
 slow_blackbox() {
-    local own=(tests/blackbox/test_{weather,released,aged_data,manifests,chart}.py
-        tests/blackbox/test_{package,release,image,fresh_machine}.py)
-    tests "black box on release" black_box release 3 tests/blackbox "${own[@]/#/--ignore=}"
-    # shellcheck disable=SC2154 # scripts/test has the list.
-    step "build asan" build asan postoffice &&
-        tests "the rest of black box on asan" black_box asan 3 "${not_on_asan[@]}"
+    tests "black box with the slow tests" black_box release 4 -m "not own_suite" tests/blackbox
 }
 
 slow_weather() {
     POSTOFFICE_WEATHER=${POSTOFFICE_WEATHER:-1-24} tests "many seeds of the weather" \
-        black_box release 4 --dist load tests/blackbox/test_weather.py
+        black_box release 4 tests/blackbox/test_weather.py
 }
 
 beside_released() {
@@ -88,7 +79,7 @@ build_newest() {
 
 slow_newest() {
     step "build with the newest compiler and libraries" build_newest || return
-    tests "black box with the newest libraries" black_box newest 4 "${of_libraries[@]}"
+    tests "black box with the newest libraries" black_box newest 4 -m libraries tests/blackbox
 }
 
 check_release() {
@@ -107,7 +98,7 @@ slow_image() {
 }
 
 slow_machines() {
-    POSTOFFICE_OF_LIBRARIES=${of_libraries[*]} tests "both commands on clean machines" \
+    tests "both commands on clean machines" \
         black_box release 1 -rP tests/blackbox/test_fresh_machine.py
 }
 
@@ -117,8 +108,8 @@ slow() { # $@: the suites; none: all
     for suite in "$@"; do
         [[ " ${slow_suites[*]} " == *" $suite "* ]] || refuse "there is no slow suite '$suite'"
     done
+    export POSTOFFICE_SLOW=yes POSTOFFICE_TEST_DEFAULTS=yes
     begin slow
-    export POSTOFFICE_SLOW=yes
     step "build release" build release postoffice || return
     for suite in "$@"; do
         "slow_$suite"

@@ -1,6 +1,8 @@
 #!/bin/bash
 # The steps that the suites of scripts/test are made of. Each leaves its output and its result in
-# the folder $logs, which sum_up.py reads.
+# the folder $logs, which results.py reads.
+
+failed_list=.cache/failed-tests # The commands of --failed.
 
 begin() { # $1: what scripts/setup installs
     local cache=${XDG_CACHE_HOME:-$HOME/.cache}/postoffice
@@ -9,6 +11,37 @@ begin() { # $1: what scripts/setup installs
     scripts/setup "$1" || exit 1
     [ ! -f "$cache/installed.json" ] ||
         export POSTOFFICE_NODE_MODULES=${POSTOFFICE_NODE_MODULES:-$cache/node_modules}
+    [ -n "${POSTOFFICE_TEST_DEFAULTS:-}${POSTOFFICE_TEST_DATA:-}" ] || data_in_memory
+}
+
+# On a disk, the syncs of one node stall the others for seconds.
+data_in_memory() {
+    if [ -w /dev/shm ] && (($(df -BG --output=avail /dev/shm | tr -dc 0-9) >= 6)); then
+        export POSTOFFICE_TEST_DATA=/dev/shm
+    else
+        echo "note    /dev/shm has less than 6 GiB free, so nodes use the disk, which is slower"
+    fi
+}
+
+sum_up() { /usr/bin/python3 -B scripts/test-tools/sum_up.py "$logs" "$1"; }
+
+end() {
+    # Shaking is there to find flaky tests.
+    [ -n "${POSTOFFICE_SHAKE:-}" ] || eval "$(sum_up --reruns)"
+    sum_up "$failed_list"
+}
+
+begin_rerun() { # $1: the folder of its results, $2: the test
+    logs=$1
+    echo "rerun   $2"
+    mkdir "$logs"
+}
+
+# Notes what is needed to run tests of this step again.
+remember() { # $1: the function that runs them, $2: its build or files
+    printf '%s\n' "$@" >"$report.runner"
+    declare -px | grep -E '^declare -x (POSTOFFICE_|TSAN_)' |
+        grep -v ' POSTOFFICE_RESULTS=' >"$report.variables"
 }
 
 # Runs a command, and shows its output only if it fails. It may write its results to $report.xml or
@@ -17,7 +50,10 @@ begin() { # $1: what scripts/setup installs
 run() {
     local kind=$1 name=$2 report code TIMEFORMAT='%0R %0U %0S' wall user system
     shift 2
-    report=$(mktemp "$logs/${name//[^a-zA-Z0-9]/-}.XXX")
+    report=${name//[^a-zA-Z0-9]/-}
+    report=$(mktemp "$logs/${report:0:80}.XXX")
+    printf '%q ' "$kind" "$name" "$@" >"$report.command"
+    remember
     # It has failed, should this shell be killed meanwhile.
     printf '%s\n' "$kind" 1 "$name" >"$report.result"
     { time ("$@" >"$report" 2>&1); } 2>"$report.time"
@@ -29,7 +65,7 @@ run() {
     0) echo "ok      $name ($wall s, $((user + system)) s of processor)" ;;
     77) echo "skipped $name: $(tail -n 1 "$report")" ;;
     *)
-        grep -vE ' info  http: |^ *Start +[0-9]+: |Test +#[0-9]+: .* Passed ' "$report" | tail -n 200
+        grep -avE ' info  http: |^ *Start +[0-9]+: |Test +#[0-9]+: .* Passed ' "$report" | tail -n 500
         echo "FAILED  $name ($wall s), whole output in $report"
         ;;
     esac
@@ -43,55 +79,78 @@ build() { # $1: the preset, then the targets; none: all
     local preset=$1
     shift
     mkdir -p "build-$preset"
-    # Two lanes may want the same folder.
+    # Two runs may want the same folder.
     {
-        flock 9 && { [ -f "build-$preset/build.ninja" ] || cmake --preset "$preset"; } &&
-            cmake --build --preset "$preset" -j "$(nproc)" ${1:+--target "$@"}
+        flock 9 && { [ "build-$preset/build.ninja" -nt CMakePresets.json ] || cmake --preset "$preset"; } &&
+            cmake --build "build-$preset" -j "$(nproc)" ${1:+--target "$@"}
     } 9>"build-$preset/lock"
 }
 
-run_ctest() { # $1: the preset, then which tests
-    ctest --test-dir "build-$1" --output-on-failure --no-tests=error -j "$(nproc)" \
-        --test-output-size-passed 1000000 --output-junit "$report.xml" "${@:2}"
+rebuild() { # $@: as for remember
+    case "$1" in
+    unit_tests) step "build $2" build "$2" ;;
+    black_box) step "build $2" build "$2" postoffice ;;
+    node_tests) step "build release" build release postoffice ;;
+    esac
 }
 
-unit_tests() { run_ctest "$1" -LE simulation; }
-simulation_tests() { run_ctest release -L simulation -j 1; }
+# Tests with real clocks wait more than they compute, so several run for each two processors.
+jobs_for() { # $1: how many
+    local jobs=$(($1 * (($(nproc) + 1) / 2))) most=${POSTOFFICE_JOBS:-16}
+    echo $((jobs < most ? jobs : most))
+}
 
-seeds() { # $1: the preset
-    ASAN_OPTIONS=malloc_context_size=5:quarantine_size_mb=8 \
-        "build-$1/tests/sim" --seeds 40 --jobs "$(nproc)" | tee "build-$1/seeds"
+shaken() { ${POSTOFFICE_SHAKE:+/usr/bin/python3 scripts/test-tools/shake.py} "$@"; }
+
+unit_tests() { # $1: the preset, $2: as for jobs_for, then arguments of ctest
+    remember unit_tests "$1"
+    shaken ctest --test-dir "build-$1" --output-on-failure --no-tests=error -j "$(jobs_for "$2")" \
+        --test-output-size-passed 1000000 --test-output-size-failed 10000000 \
+        --output-junit "$report.xml" "${@:3}"
+}
+
+simulate() { # $1: the preset, then arguments of the simulation
+    build "$1" sim >&2 && ASAN_OPTIONS=malloc_context_size=5:quarantine_size_mb=8 \
+        "build-$1/tests/sim" --jobs "$(nproc)" "${@:2}"
 }
 
 # The line that sums up the traces must not depend on the build.
 same_traces() {
-    { [ build-release/seeds -nt build-release/tests/sim ] || seeds release; } && seeds asan &&
-        grep ^traces build-release/seeds >"$report.traces" &&
-        grep ^traces build-asan/seeds | diff "$report.traces" -
+    local preset
+    for preset in release asan; do
+        simulate "$preset" --seeds 40 | tee "$report.$preset" || return
+    done
+    grep -xF "$(grep ^traces "$report.release" || echo none)" "$report.asan"
 }
 
-# These tests wait more than they compute, so several run for each two processors.
-black_box() { # $1: the build's folder is build-$1, $2: how many, then arguments of pytest
-    local sanitized=0 workers=$(($2 * (($(nproc) + 1) / 2)))
-    if [[ "$1" == ?san ]]; then
-        sanitized=1
-        # Each new node writes 128 MiB of log files. On a disk that doubles the time, and stalls the
-        # other nodes for seconds. Tests on release, and those with the mark on_disk, have the disk.
-        (($(df -BG --output=avail /dev/shm | tr -dc 0-9) < 4 * workers)) ||
-            local -x POSTOFFICE_TEST_DATA=${POSTOFFICE_TEST_DATA:-/dev/shm}
-    fi
+black_box() { # $1: the build's folder is build-$1, $2: as for jobs_for, then arguments of pytest
+    local sanitized=0
+    [[ "$1" != ?san ]] || sanitized=1
+    remember black_box "$1"
     POSTOFFICE_BINARY=$PWD/build-$1/postoffice POSTOFFICE_SANITIZED=$sanitized \
-        /usr/bin/python3 -m pytest -q -rfE -n "$((workers < 16 ? workers : 16))" --dist loadfile \
-        -p no:cacheprovider --durations=5 --junitxml="$report.xml" "${@:3}"
+        shaken /usr/bin/python3 -m pytest -q -rfE --tb=short -n "$(jobs_for "$2")" --dist loadgroup \
+        --rootdir=. -p no:cacheprovider --strict-markers --durations=5 --junitxml="$report.xml" "${@:3}"
 }
 
 # Chromium aborts all its requests when any address of its machine comes or goes, as in the
 # black-box tests that lay a network. So it gets a network of its own. That needs root, as those
 # tests do.
-node_tests() {
+node_tests() { # $1: the files, then arguments of node
     local alone=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh)
     "${alone[@]}" true 2>/dev/null || alone=()
-    POSTOFFICE_BINARY=$PWD/build-release/postoffice "${alone[@]}" \
+    remember node_tests "$1"
+    # shellcheck disable=SC2086 # A list.
+    POSTOFFICE_BINARY=$PWD/build-release/postoffice shaken "${alone[@]}" \
         node --test --test-reporter=spec --test-reporter-destination=stdout \
-        --test-reporter=tap --test-reporter-destination="$report.tap" "$@"
+        --test-reporter=tap --test-reporter-destination="$report.tap" "${@:2}" $1
+}
+
+by_name() { # $1 and $2: as for remember, then the names of tests
+    local pattern
+    pattern="^($(printf '%s\n' "${@:3}" | sed 's/[][\\.*+?^(){}|$]/\\&/g' | paste -sd '|'))\$"
+    case "$1" in
+    unit_tests) unit_tests "$2" 4 -R "$pattern" ;;
+    black_box) black_box "$2" $(($# > 3 ? 6 : 0)) "${@:3}" ;;
+    node_tests) node_tests "$2" "--test-name-pattern=$pattern" ;;
+    esac
 }

@@ -1,95 +1,96 @@
 #!/usr/bin/python3
-"""Counts the results that the steps of scripts/test have left in a folder.
+"""Sums up a run of scripts/test.
+
+    sum_up.py FOLDER FILE       prints the result, and writes the commands of --failed to FILE
+    sum_up.py FOLDER --reruns   prints the commands that rerun what may be flaky
 
 A test that skips itself could hide any fault. So the reasons are shown, and in CI each one that
 tests/skips.txt does not list is a failure.
 """
 
 import os
-import re
+import shlex
 import sys
 import time
 from collections import Counter
-from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import Path
-from xml.etree import ElementTree
 
-ALLOWED = Path(__file__).resolve().parents[2] / "tests" / "skips.txt"
-SKIPPED = 77  # The exit code.
+from results import TESTS_FAILED, Failure, Step, read_folder
 
-
-@dataclass
-class Results:
-    passed: int = 0
-    failed: list[str] = field(default_factory=list)
-    skipped: list[str] = field(default_factory=list)  # The reasons.
+ALLOWED = Path("tests/skips.txt")
+# More failures than these are no accident.
+RERUNS_MAX = 2
 
 
-def read_junit(file: Path, step: str, results: Results) -> None:
-    for case in ElementTree.parse(file).iter("testcase"):
-        name = f"{case.get('classname')} {case.get('name')}"
-        skipped = case.find("skipped")
-        if case.find("failure") is not None or case.find("error") is not None:
-            results.failed.append(f"{step}: {name}")
-        elif skipped is not None:
-            results.skipped.append(skipped.get("message", name))
+def command(step: Step, tests: list[str], first: str) -> str:
+    """A subshell that runs these tests of the step, with the variables that it had."""
+    words = shlex.join(["tests", step.name, "by_name", *step.runner, *tests])
+    if "" in tests or step.runner[0] not in TESTS_FAILED:
+        words = step.read(".command")
+    return f"(\n{step.read('.variables')}\n{first} && {words}\n)\n"
+
+
+def print_reruns(failed: list[Failure]) -> None:
+    if len(failed) > RERUNS_MAX or any(each.final for each in failed):
+        return
+    for each in failed:
+        if not each.rerun_folder.exists():
+            first = shlex.join(["begin_rerun", str(each.rerun_folder), each.test])
+            print(command(each.step, [each.test], first))
+
+
+def is_flaky(failure: Failure) -> bool:
+    again = read_folder(failure.rerun_folder)
+    return failure.test in again.passed and not again.failed
+
+
+def write_failed(failed: list[Failure], file: Path) -> None:
+    commands = [
+        command(step, sorted({each.test for each in group}), shlex.join(["rebuild", *step.runner]))
+        for step, group in groupby(failed, lambda each: each.step)
+    ]
+    file.parent.mkdir(exist_ok=True)
+    file.write_text("".join(commands))
+
+
+def print_skipped(reasons: list[str]) -> int:
+    """Returns how many of them count as failures."""
+    allowed = [line for line in ALLOWED.read_text().splitlines() if line[:1] not in ("", "#")]
+    refused = 0
+    for reason, count in sorted(Counter(reasons).items()):
+        if os.environ.get("CI") and not any(words in reason for words in allowed):
+            print(f"FAILED  skipped for a reason that tests/skips.txt lacks: {reason}")
+            refused += count
         else:
-            results.passed += 1
-        # To ctest a program of cmocka is one test, whatever it skips.
-        inner = re.findall(r"\[  SKIPPED \] (test_\w+)", case.findtext("system-out", ""))
-        results.skipped += [f"{step}: {each}" for each in set(inner)]
-
-
-def read_tap(file: Path, step: str, results: Results) -> None:
-    for failed, name in re.findall(r"(?m)^ *(not )?ok \d+ - (.*)", file.read_text()):
-        if re.search(r" # (SKIP|TODO)", name):
-            results.skipped.append(name)
-        elif failed:
-            results.failed.append(f"{step}: {name}")
-        else:
-            results.passed += 1
-
-
-def read_step(report: Path, results: Results) -> None:
-    kind, code, step = Path(f"{report}.result").read_text().splitlines()
-    passed, failed = results.passed, len(results.failed)
-    for ending, read in ((".xml", read_junit), (".tap", read_tap)):
-        if Path(f"{report}{ending}").exists():
-            try:
-                read(Path(f"{report}{ending}"), step, results)
-            except (ElementTree.ParseError, UnicodeError) as error:
-                results.failed.append(f"{step}: its report cannot be read: {error}")
-    if int(code) == SKIPPED:
-        results.skipped.append(report.read_text().splitlines()[-1])
-    elif int(code) == 0 and kind == "step":
-        results.passed += 1
-    elif len(results.failed) == failed and int(code) != 0:
-        results.failed.append(step)
-    elif int(code) == 0 and results.passed == passed:
-        results.failed.append(f"{step}: no test passed")
+            print(f"skipped {count:3}: {reason}")
+    return refused
 
 
 def main() -> int:
     folder = Path(sys.argv[1])
-    results = Results()
-    for file in sorted(folder.glob("*.result")):
-        read_step(file.with_suffix(""), results)
-    allowed = [line for line in ALLOWED.read_text().splitlines() if line[:1] not in ("", "#")]
-    skipped = 0
-    for reason, count in sorted(Counter(results.skipped).items()):
-        if os.environ.get("CI") and not any(words in reason for words in allowed):
-            results.failed += [f"skipped for a reason that tests/skips.txt lacks: {reason}"] * count
-        else:
-            print(f"skipped {count:3}: {reason}")
-            skipped += count
-    for name in dict.fromkeys(results.failed):
-        print(f"FAILED  {name}")
+    results = read_folder(folder)
+    if sys.argv[2] == "--reruns":
+        print_reruns(results.failed)
+        return 0
+    refused = print_skipped(results.skipped)
+    flaky = [each for each in results.failed if is_flaky(each)]
+    failed = [each for each in results.failed if each not in flaky]
+    for each in flaky:
+        print(f"FLAKY   {each} passed when rerun; its first logs: above, and {each.step.report}")
+    for each in failed:
+        print(f"FAILED  {each}" + (f" (no rerun: {each.final})" if each.final else ""))
+    if failed:
+        write_failed(failed, Path(sys.argv[2]))
+        print("`scripts/test --failed` runs only these")
+    skipped = len(results.skipped) - refused
+    passed = len(results.passed) + len(flaky)
     print(f"in {time.time() - (folder / 'began').stat().st_mtime:.0f} s")
     print(
-        f"{results.passed} passed, {len(results.failed)} failed"
+        f"{passed} passed, {len(failed) + refused} failed"
         + (f", {skipped} skipped" if skipped else "")
     )
-    return 1 if results.failed or results.passed == 0 else 0
+    return 1 if failed or refused or passed == 0 else 0
 
 
 if __name__ == "__main__":

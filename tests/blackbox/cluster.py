@@ -9,16 +9,17 @@ import time
 
 from history import History
 from load import STARTED
-from node import Node, wait_until
+from node import DEFAULTS, Node, wait_until
 
 # With these flags, a machine that pauses the nodes for a second causes no election.
 PATIENT = ("--election-timeout-ms=3000", "--heartbeat-ms=100")
+TIMES = () if DEFAULTS else PATIENT
 
 
 class Cluster:
     def __init__(self, *flags, size=3, make=Node):
         """`make(number, *flags)` gives the node of that id, if not Node."""
-        base = ["--election-timeout-ms=600", "--heartbeat-ms=60", *flags]
+        base = [*TIMES, *flags]
         self.nodes = []
         for number in range(1, size + 1):
             own = [f"--node-id={number}", *base]

@@ -1,11 +1,12 @@
 """Fixtures: real nodes and real receivers, and a story when a test fails."""
 
-import os
 import random
 
 import pytest
 
+import marks
 import node as node_module
+import rerun
 from certificates import Authority
 from cluster import Cluster
 from load import stop_all_writers
@@ -16,15 +17,8 @@ from sandbox import Sandbox
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "release_only(why): not for a sanitized program")
-    config.addinivalue_line("markers", "on_disk: its nodes ignore POSTOFFICE_TEST_DATA")
-
-
-def pytest_collection_modifyitems(config, items):
-    if node_module.SANITIZED:
-        left_out = [item for item in items if item.get_closest_marker("release_only")]
-        config.hook.pytest_deselected(items=left_out)
-        items[:] = [item for item in items if item not in left_out]
+    config.pluginmanager.register(marks)
+    config.pluginmanager.register(rerun)
 
 
 def pytest_report_header():
@@ -44,13 +38,6 @@ def pytest_runtest_makereport(item):
             if isinstance(node, Node) and node not in shown:
                 shown.add(node)
                 report.sections.append((f"{name} on {node.url}", node.story()))
-
-
-@pytest.fixture(autouse=True)
-def data_on_disk(request, monkeypatch):
-    """In memory a sync takes no time, and a direct write needs no alignment."""
-    if request.node.get_closest_marker("on_disk"):
-        monkeypatch.setattr(node_module, "DATA", None)
 
 
 @pytest.fixture(autouse=True)
@@ -104,6 +91,7 @@ def shared(request):
     """One node for the tests that only ask and answer: each takes a topic
     name of its own."""
     made = Node()
+    made.segment_bytes = None  # The same, whichever test comes first.
     request.addfinalizer(made.remove)
     try:
         yield made.start()
@@ -198,6 +186,5 @@ def machine(tmp_path):
 @pytest.fixture
 def seed():
     """Chance that can be repeated: POSTOFFICE_SEED, printed on failure."""
-    value = int(os.environ.get("POSTOFFICE_SEED", random.randrange(1 << 32)))
-    print(f"POSTOFFICE_SEED={value}")
-    return random.Random(value)
+    print(f"POSTOFFICE_SEED={node_module.SEED}")
+    return random.Random(node_module.SEED)

@@ -23,8 +23,13 @@ ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("POSTOFFICE_BINARY", ROOT / "build" / "postoffice"))
 # Sanitizers change what memory and time mean; the few checks of those ask.
 SANITIZED = os.environ.get("POSTOFFICE_SANITIZED") == "1"
-# The folder for the data of nodes; None: that for temporary files.
-DATA = os.environ.get("POSTOFFICE_TEST_DATA")
+# Nodes have the program's own segments and elections, and the disk.
+DEFAULTS = "POSTOFFICE_TEST_DEFAULTS" in os.environ
+SEED = int(os.environ.get("POSTOFFICE_SEED", 1))
+# For new nodes; marks.py sets them for each test.
+DATA = None  # The folder for their data; None: that for temporary files.
+SEGMENT_BYTES = None  # None: the default.
+MADE = []  # The nodes that rerun.py looks at.
 # Long enough for a loaded machine; a test that waits this long has failed.
 PATIENCE = 60.0
 SANITIZER_SIGNS = (
@@ -51,7 +56,7 @@ def free_port():
         return port
 
 
-def environment():
+def environment(segment_bytes=None):
     """Ours without settings of the daemon, which a person may have set."""
     clean = {
         name: value
@@ -65,6 +70,8 @@ def environment():
         "exitcode=99:detect_leaks=1:malloc_context_size=8:quarantine_size_mb=32",
     )
     clean.setdefault("UBSAN_OPTIONS", "print_stacktrace=1:exitcode=99")
+    if segment_bytes is not None:
+        clean["POSTOFFICE_TEST_SEGMENT_BYTES"] = segment_bytes
     return clean
 
 
@@ -84,13 +91,13 @@ def run_program(*arguments, stdin="", env=None, timeout=PATIENCE):
 def wait_until(condition, what, timeout=PATIENCE):
     """Polls until condition() is true and returns what it gave."""
     deadline = time.monotonic() + timeout
-    while True:
+    for polls in itertools.count():
         result = condition()
         if result:
             return result
         if time.monotonic() > deadline:
             raise AssertionError(f"waited {timeout:.0f} s in vain until {what}")
-        time.sleep(0.02)
+        time.sleep(0.02 if polls < 25 else 0.1)  # Many tests wait at once.
 
 
 class Answer:
@@ -131,12 +138,16 @@ class Node:
         self.raft_port = free_port()
         self.tls = tls
         self.url = f"{'https' if tls else 'http'}://{host}:{self.port}"
-        self.log_path = Path(tempfile.mkstemp(prefix="postoffice-", suffix=".log")[1])
+        log, path = tempfile.mkstemp(prefix="postoffice-", suffix=".log", dir=DATA)
+        os.close(log)
+        self.log_path = Path(path)
         self.requests = []
         self._story = None
         self.process = None
         self.token = None  # Shown with every request that has none of its own.
         self.binary = BINARY
+        self.segment_bytes = SEGMENT_BYTES
+        MADE.append(self)
 
     # ---- The process ----
 
@@ -163,7 +174,7 @@ class Node:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=environment(),
+                env=environment(self.segment_bytes),
             )
         if wait:
             wait_until(self.ready, "the node is ready")
@@ -218,11 +229,16 @@ class Node:
         for sign in SANITIZER_SIGNS:
             assert sign not in log, f"the sanitizer spoke: {sign}"
 
+    def _memory_kib(self, kind):
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(status.split(f"{kind}:")[1].split()[0])
+
     def resident_kib(self):
-        for line in Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
-            if line.startswith("VmRSS:"):
-                return int(line.split()[1])
-        raise AssertionError("no VmRSS in /proc")
+        return self._memory_kib("VmRSS")
+
+    def anonymous_kib(self):
+        """Memory that is the process's own; the store's map is the kernel's."""
+        return self._memory_kib("RssAnon")
 
     def log(self):
         return self.log_path.read_text(errors="replace")

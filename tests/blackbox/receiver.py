@@ -15,6 +15,9 @@ from http.server import BaseHTTPRequestHandler
 
 from node import PATIENCE, free_port
 
+# Requests for messages that their receiver had accepted before; rerun.py looks at them.
+UNMARKED_DUPLICATES = []
+
 
 @dataclass
 class Reply:
@@ -92,6 +95,7 @@ class Receiver:
         self.connections = 0
         self._changed = threading.Condition()
         self._sockets = set()
+        self._accepted = set()
         self._released = threading.Event()
         self._server = None
 
@@ -183,6 +187,13 @@ class Receiver:
             self.most_in_flight = max(self.most_in_flight, self.in_flight)
             self._changed.notify_all()
 
+    def accept(self, request):
+        key = (request.path, request.headers["webhook-id"])
+        with self._changed:
+            if key[1] is not None and key in self._accepted and not request.marked:
+                UNMARKED_DUPLICATES.append(request)
+            self._accepted.add(key)
+
     def end(self):
         with self._changed:
             self.in_flight -= 1
@@ -230,6 +241,8 @@ class _Handler(BaseHTTPRequestHandler):
                 released.wait()
                 self.close_connection = True
                 return
+            if reply.status < 300:
+                self.owner.accept(request)
             if reply.after_seconds:
                 released.wait(reply.after_seconds)
         finally:

@@ -14,7 +14,7 @@ from test_check import check
 from test_released import FOLDER, NEWEST_LEVEL, level, needs_released, restart_with
 from test_restore import backup, restore
 
-pytestmark = needs_released
+pytestmark = [needs_released, pytest.mark.own_suite, pytest.mark.on_disk]
 
 BULK_MAX = 3000
 BATCH_MAX = 10_000

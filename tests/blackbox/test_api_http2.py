@@ -29,6 +29,8 @@ from certificates import Authority, client_context
 from marks import release_only, slow
 from node import wait_until
 
+pytestmark = pytest.mark.sanitize
+
 BODY_MAX = 300_000
 UNANSWERED_MAX = 2048
 MIB = 2**20

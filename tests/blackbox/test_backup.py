@@ -11,7 +11,6 @@ import stat
 import struct
 import subprocess
 import threading
-import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -19,6 +18,8 @@ import pytest
 from node import BINARY, environment, run_program, wait_until
 from terminal import run_on_terminal
 from test_feature_level import wait_level
+
+pytestmark = pytest.mark.quick
 
 PAYLOAD = "x" * 1000
 
@@ -236,10 +237,9 @@ def test_two_at_once(node):
     assert [answer.status for _, answer in held] == [200, 200]
     third = node.get("/api/backup")
     assert third.status == 429
-    began = time.monotonic()
     for _ in range(20):
         node.publish("meanwhile")
-    print(f"20 messages in {time.monotonic() - began:.3f} s")
+    assert node.get("/api/backup").status == 429, "publishing has waited for the end of one"
     for connection, _ in held:
         connection.close()
     wait_until(lambda: node.get("/api/backup").status == 200, "there is room again")

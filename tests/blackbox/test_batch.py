@@ -7,6 +7,8 @@ import pytest
 from node import wait_until
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 NDJSON = "application/x-ndjson"
 
 

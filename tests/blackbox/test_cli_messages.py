@@ -4,10 +4,8 @@ cluster."""
 import http.server
 import json
 import re
-import statistics
 import subprocess
 import threading
-import time
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
@@ -16,6 +14,7 @@ from node import BINARY, environment, free_port, run_program, wait_until
 from proxy import swallowing
 from receiver import fail, ok
 from terminal import Terminal, assert_harmless, columns_of, plain, run_on_terminal
+from test_clock import library
 
 
 def run_at(node):
@@ -183,20 +182,16 @@ def test_tail_follows_over_a_restart(node):
     assert all(columns_of(row) <= 60 for row in rows)
 
 
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_tail_shows_a_message_at_once(node):
-    """Told by the node: asking once a second would take a second for each."""
+    """Its clock stands still, so it never polls: the node must tell it."""
     node.topic()
-    tail = Terminal("tail", "--topic=orders", "--count=6", f"--url={node.url}")
-    wait_until(lambda: questions(node) > 3, "it has asked in vain")
-    node.publish(0)
-    tail.wait_for(lambda text: "\n1 " in text, "the first one")
-    waits = []
-    for number in range(2, 7):
+    frozen = {"LD_PRELOAD": str(library()), "FAKETIME": "2026-01-01 00:00:00"}
+    tail = Terminal("tail", "--topic=orders", "--count=6", f"--url={node.url}", env=frozen)
+    for number in range(1, 7):
         node.publish(number)
-        begun = time.monotonic()
         tail.wait_for(lambda text: f"\n{number} " in text, "what was published")
-        waits.append(time.monotonic() - begun)
-    assert statistics.median(waits) < 0.5
     assert tail.end() == 0
 
 

@@ -19,6 +19,8 @@ from terminal import (
     run_on_terminal,
 )
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def run(shared):

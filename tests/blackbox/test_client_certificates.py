@@ -10,6 +10,8 @@ from node import wait_until
 from raw_receiver import RawReceiver, read_request
 from test_feature_level import wait_level
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 
 def faults_of(answer):
     """What is wrong, by field."""

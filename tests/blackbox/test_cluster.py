@@ -5,13 +5,14 @@ of them, and lets history.py judge what came of it.
 """
 
 import itertools
-from pathlib import Path
 
 import pytest
 
 from cluster import PATIENT, Cluster, ClusterWriters, standing_still
 from node import SANITIZED, wait_until
 from receiver import hang, ok, slow
+
+pytestmark = [pytest.mark.libraries, pytest.mark.on_disk]
 
 KILLS = 2 if SANITIZED else 4
 IN_FLIGHT = 8
@@ -85,6 +86,7 @@ def tell(record_property, history):
 # ---- Killed ----
 
 
+@pytest.mark.sanitize
 def test_leader_killed_again_and_again(cluster, name, new_receiver, seed, record_property):
     receiver = begin(cluster, name, new_receiver)
     writers = ClusterWriters(cluster, topic=name).start()
@@ -223,14 +225,6 @@ def state_of(cluster, teller, node):
 # ---- Away ----
 
 
-def anonymous_kib(node):
-    """Memory that is the process's own; the store's map is the kernel's."""
-    for line in Path(f"/proc/{node.process.pid}/status").read_text().splitlines():
-        if line.startswith("RssAnon:"):
-            return int(line.split()[1])
-    raise AssertionError("no RssAnon in /proc")
-
-
 def test_follower_away_and_back(patient, name, receiver):
     """It lacks more than the leader has in memory: that stays flat, and the
     follower catches up from the log. Then it is needed for a majority."""
@@ -245,12 +239,12 @@ def test_follower_away_and_back(patient, name, receiver):
     payloads = ["x" * 100_000] * 100
     for _ in range(4):  # What memory is for is there.
         leader.publish_many(payloads, topic=bulky)
-    before = anonymous_kib(leader)
+    before = leader.anonymous_kib()
     away.kill()
     made = [leader.publish({"n": number}, topic=name)["id"] for number in range(100)]
     for _ in range(6):
         leader.publish_many(payloads, topic=bulky)
-    grown = anonymous_kib(leader) - before
+    grown = leader.anonymous_kib() - before
     assert SANITIZED or grown < 48 * 1024, f"the leader has grown by {grown} KiB"
     away.start()
     cluster.wait_agreement()
@@ -266,6 +260,7 @@ def test_follower_away_and_back(patient, name, receiver):
 # ---- Given away ----
 
 
+@pytest.mark.sanitize
 def test_rolling_restart_sends_nothing_twice(cluster, name, new_receiver, record_property):
     receiver = begin(cluster, name, new_receiver)
     writers = ClusterWriters(cluster, topic=name).start()

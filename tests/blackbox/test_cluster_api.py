@@ -14,6 +14,8 @@ from node import run_program, wait_until
 from receiver import hang
 from test_feature_level import wait_level
 
+pytestmark = pytest.mark.quick
+
 READS = ["/api/topics", "/api/publishers", "/api/publishers/{}", "/api/messages/{}"]
 
 
@@ -65,6 +67,7 @@ def test_many_large_answers_at_once(calm, name):
         assert set(pool.map(read, range(count))) == {(200, True)}
 
 
+@pytest.mark.large_entries
 def test_ready_means_caught_up(cluster):
     """Whoever restarts one node after the other waits for this. A leader that was
     seen a moment ago counts, however seldom somebody asks."""

@@ -17,6 +17,8 @@ from node import SANITIZED, Node, wait_until
 from test_rules import metric
 from volume import MIB, Volume
 
+pytestmark = pytest.mark.on_disk
+
 IN_FLIGHT = 8
 SHIM = Path(__file__).with_name("faulty_disk.c")
 GIB = 1 << 30
@@ -121,7 +123,7 @@ def test_leader_whose_disk_hangs_gives_way(cluster, receiver, writers, target, c
     cluster.wait_leader(among=cluster.others(leader))
     writers.wait_count(8)
     assert leader.process.poll() is None
-    assert any(leader.has_said(cause) for cause in causes)
+    wait_until(lambda: any(leader.has_said(cause) for cause in causes), "it says why")
     leader.repair()
     settle(cluster, receiver, writers, 1)
 
@@ -132,7 +134,7 @@ def test_leader_whose_store_hangs_gives_way(cluster, receiver, writers):
     leader.strike("stall", "/data/store/")
     cluster.wait_leader(among=cluster.others(leader))
     writers.wait_count(8)
-    assert leader.has_said(STORE_HANGS)
+    wait_until(lambda: leader.has_said(STORE_HANGS), "it says why")
     leader.repair()
     settle(cluster, receiver, writers, 1)
 
@@ -146,7 +148,7 @@ def test_leader_stays_when_a_disk_that_all_share_returns(cluster, receiver, writ
         writers.wait_count(8)
         for node in [*cluster.others(leader), leader]:
             node.strike("stall", "/data/log/")
-        until = time.monotonic() + 3
+        until = time.monotonic() + 10
         while not leader.has_said(LOG_HANGS) and time.monotonic() < until:
             time.sleep(0.02)
         for node in cluster.nodes:

@@ -12,6 +12,8 @@ from node import Node, wait_until
 from test_damage import NEEDLE, damage, rebuilt
 from volume import MIB, Volume
 
+pytestmark = pytest.mark.on_disk
+
 
 @pytest.fixture
 def volumes(tmp_path):
@@ -79,6 +81,7 @@ def takes_messages(node):
 
 
 @release_only
+@pytest.mark.long
 def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     volumes, new_cluster, receiver
 ):
@@ -98,6 +101,7 @@ def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
 
 
 @release_only
+@pytest.mark.long
 def test_a_member_without_room_rebuilds_the_one_that_it_needs_for_a_majority(
     volumes, new_cluster, receiver
 ):

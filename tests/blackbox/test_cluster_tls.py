@@ -12,6 +12,8 @@ from cluster import ClusterWriters
 from marks import release_only
 from node import Node, run_program, wait_until
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 
 def host(number):
     return f"127.0.0.{number}"

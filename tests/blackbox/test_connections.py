@@ -10,6 +10,8 @@ from node import wait_until
 from receiver import hang
 from raw_receiver import RawReceiver, read_request
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 # Without this header, a connection is closed after 1.5 s, and a commit can take as long.
 ANSWER = b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=30\r\ncontent-length: 0\r\n\r\n"
 

@@ -1,7 +1,9 @@
 """kill -9 at any moment, and its opposite: an orderly end."""
 
+import os
 import signal
 import time
+from pathlib import Path
 
 import pytest
 
@@ -9,7 +11,7 @@ from load import Writers
 from node import SANITIZED, wait_until
 from receiver import hang, ok, slow
 
-pytestmark = pytest.mark.on_disk
+pytestmark = [pytest.mark.on_disk, pytest.mark.sanitize]
 
 KILLS = 4 if SANITIZED else 8
 IN_FLIGHT = 8
@@ -117,14 +119,14 @@ def test_restart_while_the_backlog_waits(node, receiver):
 
 
 def test_ready_soon_after_a_crash(node):
-    """Within 5 s, contract 6.8; the bound here only catches the absurd."""
+    """By the processor time of its start, which a busy machine does not stretch."""
     node.topic()
     for _ in range(5):
         node.publish_many(["x" * 1000] * 3000)
     node.kill()
-    began = time.monotonic()
     node.start()
-    assert SANITIZED or time.monotonic() - began < 5
+    ticks = Path(f"/proc/{node.process.pid}/stat").read_text().rsplit(")")[1].split()[11]
+    assert int(ticks) / os.sysconf("SC_CLK_TCK") < (5 if SANITIZED else 1)
 
 
 # ---- An orderly end ----

@@ -8,6 +8,8 @@ import pytest
 from node import run_program, wait_until
 from receiver import Reply, fail, fail_first, hang, ok, slow
 
+pytestmark = [pytest.mark.quick, pytest.mark.libraries, pytest.mark.sanitize]
+
 
 @pytest.fixture
 def ordered(node, receiver):

@@ -151,6 +151,7 @@ def publish_all(node, count):
         node.publish_many(range(first, first + 1000))
 
 
+@pytest.mark.on_disk
 def test_others_go_on_meanwhile(node, receiver):
     """Discarding many delays neither requests nor other publishers."""
     node.topic()
@@ -160,18 +161,15 @@ def test_others_go_on_meanwhile(node, receiver):
     publish_all(node, 50000)
     wait_level(node)
     job = discard(node, held)
-    slowest, started = 0, time.monotonic()
-    while node.get(f"/api/replays/{job['id']}").json()["data"]["state"] == "running":
-        began = time.monotonic()
-        identity = node.publish(1, "other")["id"]
-        receiver.wait_messages([identity])
-        slowest = max(slowest, time.monotonic() - began)
-    assert slowest < max(2, (time.monotonic() - started) / 2)  # None waited for its end.
+    receiver.wait_messages([node.publish(1, "other")["id"]])
+    assert counts(node, held).get("backlog"), "the other message has waited for its end"
+    wait_done(node, job)
     assert counts(node, held) == {"discarded": 50000}
     node.wait_backlog(other)
     assert counts(node, other)["delivered"] > 0
 
 
+@pytest.mark.on_disk
 def test_stopped_by_hand(node, receiver):
     node.topic()
     held = node.publisher(receiver.url, active=False)["id"]

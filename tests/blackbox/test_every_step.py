@@ -20,7 +20,10 @@ from test_last_copy import payloads
 STRIDE = 1 if os.environ.get("POSTOFFICE_SLOW") else 19
 WAITS = "waiting to join the cluster"
 
-pytestmark = pytest.mark.release_only("the steps are the same in every build")
+pytestmark = [
+    pytest.mark.release_only("the steps are the same in every build"),
+    pytest.mark.on_disk,
+]
 
 
 @pytest.fixture(scope="module")

@@ -14,6 +14,8 @@ from raw_receiver import RawReceiver, answers, read_request
 from receiver import Reply
 from test_metrics import scrape
 
+pytestmark = [pytest.mark.quick, pytest.mark.libraries, pytest.mark.sanitize]
+
 HEAD = b"HTTP/1.1 200 OK\r\n"
 
 

@@ -1,7 +1,6 @@
 """Both commands of README.md, word for word, on a Debian that has git and nothing else."""
 
 import contextlib
-import os
 import subprocess
 import time
 
@@ -10,7 +9,10 @@ import pytest
 from clean_debian import CleanDebian, quick_start, why_not
 from node import ROOT
 
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+pytestmark = [
+    pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
+    pytest.mark.own_suite,
+]
 
 
 @contextlib.contextmanager
@@ -42,8 +44,8 @@ def test_both_commands_pass(version, user, tmp_path, request):
     machine.run(f"cd postoffice; {'sudo' if user != 'root' else ''} cmake --install build")
     machine.first_message("postoffice serve", program="postoffice")
     if (version, user) == (13, "root"):
-        subjects = os.environ.get("POSTOFFICE_OF_LIBRARIES", "tests/blackbox/test_delivery.py")
         machine.run(
             "apt-get -qq install python3-h2 iproute2; cd postoffice; "
-            f"POSTOFFICE_BINARY=$PWD/build/postoffice /usr/bin/python3 -m pytest -q -n 4 {subjects}"
+            "POSTOFFICE_BINARY=$PWD/build/postoffice "
+            "/usr/bin/python3 -m pytest -q -n 4 -m libraries tests/blackbox"
         )

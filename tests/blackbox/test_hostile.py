@@ -11,6 +11,8 @@ import pytest
 from certificates import Authority, client_context
 from node import SANITIZED, Node, wait_until
 
+pytestmark = pytest.mark.sanitize
+
 GOOD = b"GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n"
 
 
@@ -354,15 +356,17 @@ def is_cut(connection):
 def test_large_bodies_do_not_stay_in_memory(new_node):
     node = new_node("--max-body-bytes=4194304")
     node.topic()
-    before = node.resident_kib()
     body = {"topic": "orders", "attributes": {}, "payload": ["x" * 1000] * 3000}
-    for _ in range(15):
-        assert node.post("/api/bulk_messages", body).status == 201
-    after = wait_until(node.resident_kib, "the memory is known")
+
+    def send_45_mb():
+        for _ in range(15):
+            assert node.post("/api/bulk_messages", body).status == 201
+
+    send_45_mb()  # Fills the caches.
+    before = node.anonymous_kib()
+    send_45_mb()
     if not SANITIZED:
-        # Caches are bounded (tail of the log, recent payloads, the map of
-        # the store counts as well); requests leave nothing behind.
-        assert after - before < 400 * 1024
+        wait_until(lambda: node.anonymous_kib() - before < 24 * 1024, "the memory is given back")
 
 
 @pytest.mark.release_only("the sanitizer holds on to what is freed")

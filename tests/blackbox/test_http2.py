@@ -15,6 +15,8 @@ from node import wait_until
 from raw_receiver import RawReceiver
 from test_pubsub import level_reached
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 NO_APPLICATION_PROTOCOL = bytes([21, 3, 3, 0, 2, 2, 120])  # A TLS alert.
 FORBIDDEN = (
     b"HTTP/1.0 403 Forbidden\r\nContent-Type: text/plain\r\n\r\n"

@@ -7,6 +7,8 @@ import pytest
 
 from raw_receiver import RawReceiver, read_request
 
+pytestmark = [pytest.mark.quick, pytest.mark.libraries, pytest.mark.sanitize]
+
 ANSWER = b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=30\r\ncontent-length: 2\r\n\r\nok"
 
 

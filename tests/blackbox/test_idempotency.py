@@ -9,6 +9,8 @@ import pytest
 from test_feature_level import wait_level
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 MESSAGES = "/api/messages"
 BULK = "/api/bulk_messages"
 

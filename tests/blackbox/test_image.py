@@ -34,6 +34,7 @@ pytestmark = [
         for name in ("buildah", "debootstrap")
     ),
     pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount the image"),
+    pytest.mark.own_suite,
 ]
 
 

@@ -323,7 +323,7 @@ def test_refusals_say_why_and_leave_no_trace_on_disk(new_node):
     assert node.get("/api/topics/none/refusals").status == 404
     wait_until(lambda: "/api/topics/none" in node.log(), "the log has the last request")
     assert not [path for path in re.findall(r" path=(\S+)", node.log()) if "/in" in path]
-    assert " path=/api/topics/none/refusals" in node.log()
+    node.wait_log(" path=/api/topics/none/refusals")
 
 
 def test_without_room_for_its_id_a_webhook_is_to_be_sent_again(new_node):

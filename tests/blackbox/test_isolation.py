@@ -12,6 +12,8 @@ from node import SANITIZED, free_port, wait_until
 from receiver import ok
 from test_metrics import scrape
 
+pytestmark = pytest.mark.solo
+
 EACH = 60 if SANITIZED else 667  # Of a kind.
 MESSAGES = 5
 PLACES = 400

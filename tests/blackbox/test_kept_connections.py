@@ -8,6 +8,8 @@ import pytest
 from node import wait_until
 from raw_receiver import RawReceiver, read_request
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 ANSWER = b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n%s\r\n"
 
 

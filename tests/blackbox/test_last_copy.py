@@ -11,6 +11,8 @@ from node import run_program, wait_until
 from receiver import ok
 from test_check import check
 
+pytestmark = pytest.mark.on_disk
+
 SEGMENT_BYTES = 64 * 1024 * 1024
 
 

@@ -11,7 +11,10 @@ import yaml
 from node import ROOT
 
 TOOLS = os.environ.get("POSTOFFICE_KUBERNETES_TOOLS", "")
-pytestmark = pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scripts/test --all")
+pytestmark = [
+    pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scripts/test --all"),
+    pytest.mark.own_suite,
+]
 
 DEPLOY = ROOT / "deploy"
 NAME = "app.kubernetes.io/name"

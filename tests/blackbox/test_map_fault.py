@@ -7,6 +7,8 @@ import signal
 
 import pytest
 
+pytestmark = pytest.mark.on_disk
+
 
 def test_a_store_that_is_cut_is_named(node):
     node.topic()

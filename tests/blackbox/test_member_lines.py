@@ -1,4 +1,4 @@
-"""Bad lines between members, and between the command line and its node, with default options."""
+"""Bad lines between members, and between the command line and its node."""
 
 import json
 import subprocess
@@ -12,8 +12,6 @@ from network import HERE, Network, Refused, run
 from node import BINARY, Node, environment, run_program, wait_until
 from router import Router
 from test_cluster_tls import tls_flags
-
-DEFAULTS = ("--election-timeout-ms=1000", "--heartbeat-ms=100")
 
 
 @pytest.fixture
@@ -34,8 +32,8 @@ def make(network, tmp_path):
 
 
 @pytest.fixture
-def wired(make, new_cluster):
-    made = new_cluster(*DEFAULTS, make=make)
+def wired(make, new_cluster, request):
+    made = new_cluster(*getattr(request, "param", ()), make=make)
     made.wait_leader().topic()
     made.wait_agreement()
     return made
@@ -59,8 +57,9 @@ def message(length):
 # ---- Members ----
 
 
-@pytest.mark.parametrize("rate", ["2mbit", pytest.param("256kbit", marks=slow)])
+@pytest.mark.parametrize("rate", ["1mbit", pytest.param("256kbit", marks=slow)])
 def test_a_large_entry_crosses_a_thin_line_once(network, wired, rate):
+    """It takes more than two election timeouts."""
     length = 900_000
     leader, follower = wired.wait_leader(), wired.followers()[0]
     host = wired.id_of(follower)
@@ -80,6 +79,7 @@ def test_a_large_entry_crosses_a_thin_line_once(network, wired, rate):
     assert network.carried(host) - before < 1.6 * length
 
 
+@pytest.mark.parametrize("wired", [["--election-timeout-ms=1000"]], indirect=True, ids=["1s"])
 def test_a_follower_behind_a_thin_line_keeps_its_leader(network, wired):
     leader, follower = wired.wait_leader(), wired.followers()[0]
     network.throttle(wired.id_of(follower), "1mbit", queue="2s")
@@ -135,7 +135,7 @@ def test_members_connect_with_tls_over_a_long_round_trip(authority, request):
         prefix = ["ip", "netns", "exec", site.namespace]
         return Node("--insecure-no-auth", *flags, *tls, host=site.address, prefix=prefix)
 
-    nodes = Cluster(*DEFAULTS, size=2, make=make).nodes
+    nodes = Cluster(size=2, make=make).nodes
     for node in nodes:
         request.addfinalizer(node.remove)
         node.start(wait=False)
@@ -210,7 +210,7 @@ def test_the_address_that_worked_last_is_dialed_first(network, make, request):
     silent, moved = network.address(3), network.move(2, 200)
     network.deafen(3, 1)
     names.addresses = {"one.test": [network.address(1)], "two.test": [silent, moved]}
-    cluster = Cluster(*DEFAULTS, size=2, make=make)
+    cluster = Cluster(size=2, make=make)
     one, two = cluster.nodes
     two.host = moved
     for node in cluster.nodes:

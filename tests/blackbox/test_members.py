@@ -4,11 +4,11 @@ import shutil
 import subprocess
 import time
 
-from cluster import ClusterWriters
+import pytest
+
+from cluster import TIMES, ClusterWriters
 from marks import release_only
 from node import PATIENCE, Node, run_program, wait_until
-
-TIMES = ["--election-timeout-ms=600", "--heartbeat-ms=60"]
 
 
 def members_of(node):
@@ -294,6 +294,7 @@ def is_whole(cluster):
 
 
 @release_only
+@pytest.mark.long
 def test_whatever_happens_to_members_they_find_each_other(cluster, receiver, seed):
     """Volumes are lost, addresses change and processes are killed, while the list of
     first members stays as it was."""

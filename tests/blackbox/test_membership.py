@@ -4,6 +4,7 @@ import shutil
 import threading
 from pathlib import Path
 
+from cluster import PATIENT
 from node import Node, free_port, wait_until
 
 
@@ -128,7 +129,7 @@ def test_members_whose_secrets_differ_by_a_byte_order_mark_agree(new_cluster, tm
 
 def test_a_leader_that_asks_from_another_address_does_not_dial_itself(new_cluster):
     """Until the next election the others send it to their leader."""
-    cluster = new_cluster("--election-timeout-ms=2000")
+    cluster = new_cluster(*PATIENT)
     leader = cluster.wait_leader()
     leader.kill()
     leader.raft_port = free_port()

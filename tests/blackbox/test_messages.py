@@ -8,6 +8,8 @@ import pytest
 
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 
 def test_publish_and_read(shared, name):
     shared.topic(name)

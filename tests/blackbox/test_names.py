@@ -11,6 +11,8 @@ from receiver import hang, ok
 from test_https_targets import Secure
 from test_recovery import wait_told
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 HANGING = 200
 
 

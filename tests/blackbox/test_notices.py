@@ -6,6 +6,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 from certificates import client_context
+from cluster import PATIENT
 from node import Node, free_port, wait_until
 from receiver import fail, hang
 from test_clock import Clock, library
@@ -96,12 +97,13 @@ def test_an_old_backlog_is_told_with_its_cause(new_node, receiver, new_receiver,
     assert "hidden" not in json.dumps(notices(receiver))
 
 
+@pytest.mark.long
 def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, authority):
     soon = (datetime.now(timezone.utc) + timedelta(days=3)).strftime("%Y%m%d%H%M%SZ")
     certificate, key = authority.issue("127.0.0.1", end=soon)
     tls = [f"--tls-cert={certificate}", f"--tls-key={key}"]
     cluster = new_cluster(
-        "--election-timeout-ms=300",
+        *PATIENT,
         make=lambda _, *flags: Node(*flags, *tls, tls=client_context(authority)),
     )
     leader = cluster.wait_leader()
@@ -127,21 +129,8 @@ def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, aut
         wanted = {"type": kind, "node": cluster.id_of(leader)}.items()
         return sum(wanted <= each.items() for each in notices(receiver))
 
-    def term():
-        return cluster.told_by(cluster.wait_leader())["term"]
-
-    def comes_back(missed):
-        """Only the leader that has missed it tells of its return."""
-        before = term()
-        wait_until(lambda: told("member.missing") > missed, "it is missed")
-        leader.start()
-        wait_until(lambda: told("member.back") or term() != before, "it is back")
-
-    comes_back(0)
-    if not told("member.back"):  # An election has come between.
-        missed = told("member.missing")
-        leader.kill()
-        comes_back(missed)
-    assert told("member.back")
+    wait_until(lambda: told("member.missing"), "30 election timeouts have passed", timeout=150)
+    leader.start()
+    wait_until(lambda: told("member.back"), "it is back")
     kinds = [each["type"] for each in notices(receiver) if each["type"].startswith("publisher.")]
     assert kinds == ["publisher.paused", "publisher.resumed"]

@@ -169,51 +169,23 @@ def test_a_target_that_refuses_every_token(ready, tokens, new_receiver):
     assert len(refusing.arrived()) == 4 and len(tokens.given) == 2
 
 
-def test_renewal_holds_nothing_up(ready, new_receiver, request):
+@pytest.mark.long
+def test_renewal_holds_nothing_up(ready, tokens, target):
     """A token is renewed in the last quarter of its life, while the old one is used."""
 
-    def renew(lifetime):
-        """Returns False if the machine was too slow for that quarter."""
-        tokens = TokenServer().up()
-        request.addfinalizer(tokens.down)
-        request.addfinalizer(tokens.gate.set)
-        tokens.lifetime = lifetime
-        target = new_receiver(tokens.judges)
-        topic = ready.topic(f"orders-{lifetime}")["name"]
-        one = ready.publisher(target.url, topic, **credentials(tokens))["id"]
-        ready.publish(0, topic)
-        ready.wait_backlog(one)
-        tokens.gate.clear()
-        expired = time.monotonic() + lifetime
-        if len(tokens.arrived()) > 1:
-            return False
+    def next_token():
+        ready.wait_state(ready.publish(1)["id"], "delivered")
+        return used(target)[-1]
 
-        def is_sent():
-            count = len(target.arrived())
-            ready.publish(1, topic)
-            wait_until(
-                lambda: len(target.arrived()) > count or time.monotonic() > expired, "it is sent"
-            )
-            return len(target.arrived()) > count
-
-        # The last of these is published after the node has asked again.
-        asked = False
-        while not asked:
-            asked = len(tokens.arrived()) == 2
-            if not is_sent():
-                return False
-        assert set(used(target)) == {"token-1"}
-        tokens.lifetime = 3600
-        tokens.gate.set()
-
-        def next_token():
-            ready.wait_state(ready.publish(2, topic)["id"], "delivered")
-            return used(target)[-1]
-
-        wait_until(lambda: next_token() == "token-2", "the new token is used")
-        return True
-
-    assert renew(4) or renew(20)
+    tokens.lifetime = 24
+    ready.publisher(target.url, **credentials(tokens))
+    assert next_token() == "token-1"
+    tokens.gate.clear()
+    time.sleep(max(0, tokens.arrived()[0].time + 17 - time.monotonic()))
+    wait_until(lambda: next_token() and len(tokens.arrived()) == 2, "it asks for the next")
+    assert next_token() == "token-1"
+    tokens.gate.set()
+    wait_until(lambda: next_token() == "token-2", "the new token is used")
 
 
 def test_outage_of_the_token_server(ready, tokens, target):

@@ -14,6 +14,8 @@ from node import PATIENCE, Node, free_port, wait_until
 from receiver import Reply, hang, ok
 from test_pubsub import level_reached
 
+pytestmark = pytest.mark.libraries
+
 FEW = 8  # Files of the log or of /proc that may be open for a moment.
 
 

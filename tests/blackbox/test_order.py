@@ -5,6 +5,8 @@ import pytest
 
 from receiver import Reply
 
+pytestmark = [pytest.mark.quick, pytest.mark.sanitize]
+
 KEYS = 10
 ROUNDS = 4
 TOGETHER = 15  # Of one key, in one request: all but the first must wait.

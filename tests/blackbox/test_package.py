@@ -36,7 +36,10 @@ def why_not():
     return None
 
 
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+pytestmark = [
+    pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
+    pytest.mark.own_suite,
+]
 
 
 @pytest.fixture(params=[12, 13])

@@ -1,8 +1,12 @@
 """What happened lately: every node says the same, also after a change of leader
 and a restart."""
 
+import pytest
+
 from node import run_program, wait_until
 from receiver import Reply
+
+pytestmark = pytest.mark.quick
 
 
 def same_everywhere(cluster, path, expected):

@@ -402,6 +402,7 @@ def test_target_is_tried(node, receiver):
     assert_problem(node.post("/api/publishers/99/test"), 404)
 
 
+@pytest.mark.solo
 def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiver):
     """Resuming ends the waits from before it. On busy processors their search comes late."""
     processors = sorted(os.sched_getaffinity(0))[:2]

@@ -7,6 +7,8 @@ import pytest
 from receiver import fail, ok
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 TARGET = "http://127.0.0.1:9/"
 
 

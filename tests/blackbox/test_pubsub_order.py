@@ -10,6 +10,8 @@ from node import wait_until
 from receiver import Reply
 from store_file import damage
 
+pytestmark = pytest.mark.sanitize
+
 KEYS = {"strict": 1, "key": 3}
 orderings = pytest.mark.parametrize("ordering", KEYS)
 

@@ -11,6 +11,8 @@ from google import PubSub, error
 from node import free_port, run_program, wait_until
 from receiver import Reply, fail, ok
 
+pytestmark = pytest.mark.sanitize
+
 DEFAULTS = {"seconds_retry": 30, "retry_max_seconds": 3600}
 NGINX = """
 daemon off; master_process off; pid pid; error_log error.log crit;

@@ -2,7 +2,6 @@
 
 import base64
 import json
-import time
 
 import pytest
 
@@ -274,17 +273,10 @@ def test_a_node_ends_and_topics_go_during_a_poll(node, app, method):
 
 
 def test_a_large_bulk(new_node, app):
-    """Other work goes on meanwhile."""
     node = new_node()
     level_reached(node)
     app.keep_bulk("orders", [[n, "x" * 100] for n in range(50_000)])
     recovered_topic(node, app)
-    slowest = 0
-    while app.kept:
-        began = time.monotonic()
-        node.get("/api/topics/orders")
-        slowest = max(slowest, time.monotonic() - began)
-    print(f"the slowest request took {slowest * 1000:.0f} ms")
     wait_until(lambda: recovery(node)["recovered"] == 50_000, "all are recovered")
 
 
@@ -316,6 +308,7 @@ def test_stuck_entries_do_not_hide_those_behind_them(node, app):
 
 
 @release_only
+@pytest.mark.long
 def test_each_of_many_hosts_has_its_turn(node):
     """More than are polled in half a minute, when the first ones are due again."""
     polled = set()

@@ -18,6 +18,8 @@ from link_line import link, listed
 from node import BINARY, Node, run_program, wait_until
 from released_data import VERSIONS, tell, told_of, unpack, without_fleeting
 
+pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk]
+
 FOLDER = os.environ.get("POSTOFFICE_RELEASED")
 RELEASED = f"{FOLDER}/0.1.0/postoffice"
 needs_released = pytest.mark.skipif(

@@ -154,6 +154,7 @@ def test_wrong_usage_is_refused(arguments, word):
     assert word in done.stderr
 
 
+@pytest.mark.long
 def test_a_cluster_grows_and_shrinks(tmp_path):
     """The same directory with another number of nodes."""
     port = None

@@ -16,6 +16,8 @@ from receiver import Reply, fail, ok
 from test_message_list import walk
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 MESSAGES = 60
 
 

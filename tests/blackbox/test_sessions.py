@@ -4,6 +4,7 @@ node and on all of a cluster, and what does not pass for one."""
 import base64
 import hashlib
 import hmac
+import itertools
 import re
 import time
 
@@ -252,10 +253,10 @@ def test_revoking_ends_it_everywhere(cluster):
     assert cluster.nodes[2].delete("/api/tokens/guest", headers=boss).status == 204
     for node in cluster.nodes:
         assert_problem(node.get("/api/topics", headers=shown(cookie)), 401)
-    begun = time.monotonic()
     for stream in streams:
-        assert b'"version":"' in stream.read()  # To its end.
-    assert time.monotonic() - begun < 5
+        lines = list(itertools.islice(stream, 30))
+        assert b'"version":"' in b"".join(lines)
+        assert len(lines) < 30, "it goes on with heartbeats"
     # A new token of that name is another one.
     new_token(cluster, "guest")
     assert_problem(cluster.nodes[0].get("/api/topics", headers=shown(cookie)), 401)

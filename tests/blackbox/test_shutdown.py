@@ -3,7 +3,11 @@
 import signal
 import time
 
+import pytest
+
 from node import wait_until
+
+pytestmark = pytest.mark.sanitize
 
 
 def test_member_answers_until_the_delay_is_over(new_cluster):

@@ -9,6 +9,8 @@ from name_server import TYPE_A
 from node import free_port, wait_until
 from receiver import Reply
 
+pytestmark = pytest.mark.sanitize
+
 
 @pytest.fixture
 def silent():

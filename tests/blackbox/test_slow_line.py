@@ -6,6 +6,8 @@ from network import HERE, Network, Refused
 from node import wait_until
 from raw_receiver import RawReceiver, read_request
 
+pytestmark = pytest.mark.sanitize
+
 LENGTH = 600_000  # More than a second on the line.
 LONGER = 900_000
 HEAD = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n"

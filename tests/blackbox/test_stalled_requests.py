@@ -14,6 +14,8 @@ from node import wait_until
 from raw_receiver import RawReceiver, read_request
 from test_feature_level import wait_level
 
+pytestmark = pytest.mark.sanitize
+
 OK = b"HTTP/1.1 204 OK\r\nkeep-alive: timeout=20\r\n\r\n"
 WAYS = ["direct", "proxy", "Pub/Sub"]
 PUBSUB_OK = (

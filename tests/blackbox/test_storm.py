@@ -9,7 +9,11 @@ asked but that the node outlives them.
 import re
 import socket
 
+import pytest
+
 from node import SANITIZED
+
+pytestmark = pytest.mark.solo
 
 # A sanitized node takes ten times as long.
 KEPT, BROKEN = (6_000, 1_000) if SANITIZED else (80_000, 20_000)

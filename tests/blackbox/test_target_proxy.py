@@ -13,6 +13,8 @@ from raw_receiver import RawReceiver, read_request
 from receiver import Reply, ok
 from test_check import flip
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 PASSWORD = "s3cret:with@signs"
 IN_URL = "s3cret%3Awith%40signs"
 

@@ -15,6 +15,8 @@ import pytest
 from certificates import Authority, client_context
 from node import run_program, wait_until
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 
 @pytest.fixture(scope="module")
 def authority(tmp_path_factory):

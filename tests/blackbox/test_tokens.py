@@ -244,8 +244,8 @@ def test_a_bad_file_at_reload_keeps_the_old_tokens(guarded, file):
         reload(guarded, "cannot reload the tokens file")
         assert guarded.get("/api/topics").status == 200
         assert guarded.get("/api/topics", headers=bearer("x")).status == 401
-    assert "line 1: four fields are expected" in guarded.log()
-    assert "line 2: four fields are expected" in guarded.log()
+    guarded.wait_log("line 1: four fields are expected")
+    guarded.wait_log("line 2: four fields are expected")
 
 
 def test_a_signal_during_the_start_is_heeded_after_it(new_node, file, tmp_path):

@@ -5,6 +5,8 @@ import pytest
 from node import wait_until
 from test_rules import assert_problem
 
+pytestmark = pytest.mark.quick
+
 
 def test_create(shared, name):
     answer = shared.post(

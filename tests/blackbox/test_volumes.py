@@ -11,6 +11,8 @@ from load import Writers
 from node import wait_until
 from volume import MIB, ThinVolume, Volume
 
+pytestmark = pytest.mark.on_disk
+
 
 @pytest.fixture
 def thin_volume(tmp_path):

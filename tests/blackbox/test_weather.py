@@ -15,7 +15,6 @@ import random
 import re
 import time
 from dataclasses import dataclass
-from pathlib import Path
 
 import pytest
 
@@ -24,11 +23,13 @@ from cluster import Cluster
 from link_line import links, listed
 from name_server import OVERLAY, TYPE_A, TYPE_AAAA
 from network import HERE, Network, Refused, run
-from node import SANITIZED, Node, wait_until
+from node import SANITIZED, SEED, Node, wait_until
 from raw_receiver import RawReceiver
 from router import FAULTS, SITES, Router, inside
 from test_cluster_tls import tls_flags
 from weather_targets import KINDS, Targets
+
+pytestmark = [pytest.mark.own_suite, pytest.mark.sanitize, pytest.mark.cluster, pytest.mark.long]
 
 ROUTER = 4  # Its host in the nodes' network.
 WEATHERS = (*FAULTS, "is thin", "delays DNS", "is clear")
@@ -41,7 +42,7 @@ SPARE_HEAP_KIB = 24 * 1024
 
 def seeds():
     """POSTOFFICE_WEATHER names one seed, or a range: 1-50."""
-    first, _, last = os.environ.get("POSTOFFICE_WEATHER", "1").partition("-")
+    first, _, last = os.environ.get("POSTOFFICE_WEATHER", str(SEED)).partition("-")
     return range(int(first), int(last or first) + 1)
 
 
@@ -78,10 +79,7 @@ class World:
         self.inbox = self.targets.inbox
         self.near = RawReceiver(self.inbox.serve_http1, host=self.network.address(HERE))
         stack.callback(self.near.close)
-        self.cluster = Cluster(
-            "--election-timeout-ms=1000", "--heartbeat-ms=100", *self.targets.flags(),
-            make=self._make_node,
-        )  # fmt: skip
+        self.cluster = Cluster(*self.targets.flags(), make=self._make_node)
         self.nodes = self.cluster.nodes
         far = self.sites[-1]
         self.centre = Node(
@@ -266,11 +264,6 @@ def is_connected(world, node):
     return len(found.splitlines()) == 6 * (len(world.nodes) - 1)
 
 
-def heap_kib(node):
-    status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("RssAnon:")[1].split()[0])
-
-
 def live_through_the_weather(world, good):
     chance = world.chance
     weathers = deck(chance, WEATHERS)
@@ -392,7 +385,7 @@ def check_resources(world, before):
             print(run("ls", "-l", f"/proc/{node.process.pid}/fd"))
             raise
         # The sanitizer keeps what is freed, and reports leaks at the exit instead.
-        assert SANITIZED or heap_kib(node) <= before["heap"] + SPARE_HEAP_KIB
+        assert SANITIZED or node.anonymous_kib() <= before["heap"] + SPARE_HEAP_KIB
 
 
 @pytest.fixture(params=seeds(), ids="seed-{}".format)
@@ -414,7 +407,7 @@ def test_promises_hold_in_any_weather(world):
     wait_until(lambda: all(is_connected(world, node) for node in world.nodes), "all are connected")
     before = {
         "descriptors": max(map(descriptors, world.nodes)),
-        "heap": max(map(heap_kib, world.nodes)),
+        "heap": max(map(Node.anonymous_kib, world.nodes)),
     }
     good, recovered = world.create("good"), world.create("recovered", "kept")
     dead = world.create("dead", target=f"http://{world.sites[0].nowhere}/")

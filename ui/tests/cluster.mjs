@@ -120,10 +120,13 @@ export class Receiver {
 
 /** A cluster: `nodes[0].url`, `kill(1)`, `start(1)`, `api('GET', '/api/…')`. */
 export class Cluster {
-    constructor(count = 3, settings = []) {
+    /** Unless `onDisk`, nodes have small log segments, in memory, and are slow to elect. */
+    constructor(count = 3, settings = [], onDisk = 'POSTOFFICE_TEST_DEFAULTS' in process.env) {
         this.count = count
-        this.settings = settings
-        this.directory = mkdtempSync(join(tmpdir(), 'postoffice-ui-'))
+        this.settings = onDisk ? settings : ['--election-timeout-ms=3000', ...settings]
+        this.environment = onDisk ? environment : { ...environment, POSTOFFICE_TEST_SEGMENT_BYTES: '4MiB' }
+        const memory = onDisk ? undefined : process.env.POSTOFFICE_TEST_DATA
+        this.directory = mkdtempSync(join(memory ?? tmpdir(), 'postoffice-ui-'))
         this.nodes = []
     }
 
@@ -179,7 +182,7 @@ export class Cluster {
                 '--shutdown-delay-seconds=0',
                 ...this.settings,
             ],
-            { stdio: ['ignore', log, log], env: environment },
+            { stdio: ['ignore', log, log], env: this.environment },
         )
     }
 
@@ -237,8 +240,9 @@ export class Cluster {
 
     async stop() {
         for (const { process: child, log } of this.nodes) {
-            if (child.exitCode !== null) {
-                console.error(`a node ended with ${child.exitCode}:\n${readFileSync(log, 'utf8').slice(-5000)}`)
+            const how = child.exitCode ?? child.signalCode
+            if (how !== null && how !== 'SIGKILL') {
+                console.error(`a node ended with ${how}:\n${readFileSync(log, 'utf8').slice(-5000)}`)
             }
         }
         await Promise.all(this.nodes.map((_, index) => this.kill(index)))

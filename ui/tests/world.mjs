@@ -29,10 +29,10 @@ const browser = once(async () => {
 })
 
 /** Starts a cluster and a receiver of a test's own. */
-export async function startCluster(count, settings = []) {
+export async function startCluster(count, settings = [], onDisk = undefined) {
     const receiver = await new Receiver().start()
     atEnd(() => receiver.stop())
-    const cluster = new Cluster(count, settings)
+    const cluster = new Cluster(count, settings, onDisk)
     atEnd(() => cluster.stop())
     return { cluster: await cluster.start(), receiver }
 }

@@ -510,9 +510,9 @@ static void test_mutations(void **state)
 {
     (void)state;
     enum { ROUNDS = 200000, CAPACITY = 256 };
-    const char *given = getenv("SEED");
+    const char *given = getenv("POSTOFFICE_SEED");
     seed = given != NULL ? strtoull(given, NULL, 10) : 20240607;
-    print_message("SEED=%llu\n", (unsigned long long)seed);
+    print_message("POSTOFFICE_SEED=%llu\n", (unsigned long long)seed);
     for (int round = 0; round < ROUNDS; round++) {
         uint8_t text[CAPACITY];
         struct slice origin = sound[random_below(SOUND_COUNT)];

@@ -109,7 +109,7 @@ test('the disk is full', async (t) => {
     const free = bavail * bsize
     // Room for what others write meanwhile; the file below has twice that.
     const room = Math.floor(Math.min(2e9, free / 4))
-    const { cluster } = await startCluster(1, [`--min-free-bytes=${free - room}`])
+    const { cluster } = await startCluster(1, [`--min-free-bytes=${free - room}`], true)
     const page = await open(t, cluster.nodes[0].url, '', { expected })
     const nearly = /^The disk of node 1 is nearly full: .* messages are refused below/
     await health(page, nearly)

@@ -1,0 +1,45 @@
+# Runs one command of tests on a Debian 12 that has what they need.
+name: suite
+on:
+  workflow_call:
+    inputs:
+      command:
+        type: string
+        required: true
+      minutes:
+        type: number
+        required: true
+permissions:
+  contents: read
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ inputs.minutes }}
+    container:
+      image: debian:12
+      # The tests make network namespaces and mount file systems.
+      options: --privileged --init --volume /dev:/dev
+    steps:
+      - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      # For kubectl and helm.
+      - run: apt-get -qq install --no-install-recommends curl bzip2
+      - uses: mamba-org/setup-micromamba@v2
+      - run: ${{ inputs.command }}
+      # Also of a green run, which may have had a flaky test.
+      - if: always()
+        run: echo "NAME=$(printf %s "$COMMAND" | tr -cs a-z -)" >>"$GITHUB_ENV"
+        env:
+          COMMAND: ${{ inputs.command }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ env.NAME }}-${{ github.run_attempt }}
+          path: /tmp/postoffice-test.*
+          retention-days: 14
