@@ -165,6 +165,12 @@ install(FILES ${POSTOFFICE_UI_DIR}/licences.txt RENAME web-admin.txt DESTINATION
 
 if(POSTOFFICE_TESTS)
     enable_testing()
+    # It links the hundreds of programs below in half the time.
+    include(CheckLinkerFlag)
+    check_linker_flag(C -fuse-ld=gold HAS_GOLD)
+    if(HAS_GOLD)
+        add_link_options(-fuse-ld=gold)
+    endif()
     add_subdirectory(tests)
 endif()
 if(POSTOFFICE_TESTS OR POSTOFFICE_FUZZ)

@@ -46,8 +46,8 @@ target_link_options(raft_test_stale_read PRIVATE -Wl,--wrap=replica_receive)
 target_link_options(raft_test_stale_verdict PRIVATE
     -Wl,--wrap=replica_receive)
 # These wait longest, for elections, so they start first.
-foreach(name trio_followers trio_leaders trio_requests trio_pauses trio_founding member_state
-        first_start stale_read stale_verdict short_disk addresses)
+foreach(name trio_followers trio_leaders trio_requests trio_pauses trio_founding trio_disks
+        member_state first_start stale_read stale_verdict short_disk addresses)
     set_tests_properties(raft/test_${name} PROPERTIES COST 100)
 endforeach()
 unit_tests(wire wire)
@@ -75,6 +75,11 @@ unit_tests(definitions definitions)
 unit_tests(cli cli)
 target_compile_definitions(cli_test_options PRIVATE
     POSTOFFICE_FORM="${CMAKE_SOURCE_DIR}/ui/src/pages/options.ts")
+
+# These take most of the time under a sanitizer, so there they run only nightly.
+set_tests_properties(offline/test_breaks storage/test_repair storage/test_model storage/test_search
+    storage/test_copy storage/test_volume raft/test_log leader/test_retention
+    replication/test_watermarks PROPERTIES LABELS heavy COST 50)
 
 # The simulated world (tests/sim): the real cores on a simulated clock, network
 # and disk. leader/maintenance_steps and state/proposer are linked against the

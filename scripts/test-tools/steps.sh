@@ -127,6 +127,9 @@ black_box() { # $1: the build's folder is build-$1, $2: as for jobs_for, then ar
     local sanitized=0
     [[ "$1" != ?san ]] || sanitized=1
     remember black_box "$1"
+    # Compiled once, and not by each worker.
+    unset PYTHONDONTWRITEBYTECODE
+    (($(jobs_for "$2") < 3)) || /usr/bin/python3 -m pytest --co -p no:cacheprovider "${@:3}" >/dev/null
     POSTOFFICE_BINARY=$PWD/build-$1/postoffice POSTOFFICE_SANITIZED=$sanitized \
         shaken /usr/bin/python3 -m pytest -q -rfE --tb=short -n "$(jobs_for "$2")" --dist loadgroup \
         --rootdir=. -p no:cacheprovider --strict-markers --durations=5 --junitxml="$report.xml" "${@:3}"

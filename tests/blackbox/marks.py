@@ -10,6 +10,7 @@ import node
 MARKS = {
     "quick": "in the cross-section of scripts/test, which needs neither root nor many packages",
     "sanitize": "each change also runs it under the sanitizer",
+    "nightly": "it computes too long for each change, and no promise relies on it alone",
     "solo": "it disturbs other tests, or they disturb it, so it runs after them",
     "libraries": "it must pass with every version of the libraries",
     "own_suite": "a slow suite of its own runs it",

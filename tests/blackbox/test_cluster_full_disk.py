@@ -82,6 +82,7 @@ def takes_messages(node):
 
 @release_only
 @pytest.mark.long
+@pytest.mark.nightly
 def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     volumes, new_cluster, receiver
 ):
@@ -102,6 +103,7 @@ def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
 
 @release_only
 @pytest.mark.long
+@pytest.mark.nightly
 def test_a_member_without_room_rebuilds_the_one_that_it_needs_for_a_majority(
     volumes, new_cluster, receiver
 ):

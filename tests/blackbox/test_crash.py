@@ -11,7 +11,7 @@ from load import Writers
 from node import SANITIZED, wait_until
 from receiver import hang, ok, slow
 
-pytestmark = [pytest.mark.on_disk, pytest.mark.sanitize]
+pytestmark = pytest.mark.on_disk
 
 KILLS = 4 if SANITIZED else 8
 IN_FLIGHT = 8
@@ -83,6 +83,7 @@ def test_kill_right_after_the_answer(node, seed):
         assert node.message(identity)["payload"] == payload
 
 
+@pytest.mark.sanitize
 def test_what_was_open_goes_again_marked(node, receiver):
     """Requests without an answer at the crash are in doubt: sent again with
     the same webhook-id, marked; what was not sent is not marked."""
@@ -132,6 +133,7 @@ def test_ready_soon_after_a_crash(node):
 # ---- An orderly end ----
 
 
+@pytest.mark.sanitize
 def test_sigterm_drains_without_duplicates(new_node, receiver):
     node = new_node("--drain-seconds=30")
     receiver.behaviour = slow(0.1)
@@ -150,6 +152,7 @@ def test_sigterm_drains_without_duplicates(new_node, receiver):
     assert not any(request.marked for request in receiver.arrived())
 
 
+@pytest.mark.sanitize
 def test_sigterm_under_load_keeps_every_promise(new_node, receiver):
     node = new_node("--drain-seconds=30")
     node.topic()
@@ -167,6 +170,7 @@ def test_sigterm_under_load_keeps_every_promise(new_node, receiver):
     assert not any(request.marked for request in receiver.arrived())
 
 
+@pytest.mark.sanitize
 def test_what_outlives_the_drain_is_marked(node, receiver):
     receiver.behaviour = hang
     node.topic()
@@ -185,6 +189,7 @@ def test_what_outlives_the_drain_is_marked(node, receiver):
     assert len(again) == 5
 
 
+@pytest.mark.sanitize
 def test_second_signal_ends_at_once(new_node, receiver):
     receiver.behaviour = hang
     node = new_node("--drain-seconds=600")
@@ -200,6 +205,7 @@ def test_second_signal_ends_at_once(new_node, receiver):
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.sanitize
 def test_idle_node_ends_with_zero(node, number):
     node.process.send_signal(number)
     assert node.wait_exit() == 0

@@ -125,6 +125,7 @@ def test_full_disk_refuses_and_goes_on(small_disk, new_node, receiver):
 
 
 @release_only
+@pytest.mark.nightly
 def test_room_inside_the_store_is_room(small_disk, new_node, receiver):
     """What retention frees stays in the store's file: nobody need make room on
     the disk."""

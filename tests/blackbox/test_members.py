@@ -295,6 +295,7 @@ def is_whole(cluster):
 
 @release_only
 @pytest.mark.long
+@pytest.mark.nightly
 def test_whatever_happens_to_members_they_find_each_other(cluster, receiver, seed):
     """Volumes are lost, addresses change and processes are killed, while the list of
     first members stays as it was."""

@@ -418,6 +418,7 @@ def payload_of(message):
     return json.loads(base64.b64decode(message["data"]))
 
 
+@pytest.mark.nightly
 def test_emulator(new_node, emulator):
     node = new_node(
         "--pubsub-project=shop",
@@ -436,6 +437,7 @@ def test_emulator(new_node, emulator):
     assert [got[n] for n in range(150)] == payloads
 
 
+@pytest.mark.nightly
 def test_a_killed_leader_loses_nothing(new_cluster, emulator):
     """Each message arrives; those of a key in their order, but for marked
     repetitions."""
