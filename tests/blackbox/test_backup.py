@@ -111,6 +111,7 @@ def test_every_node_gives_its_own(cluster, tmp_path):
     wait_level(leader)
     leader.topic()
     leader.publish("one")
+    cluster.wait_agreement()
 
     def hashes():
         told = set()

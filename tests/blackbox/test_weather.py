@@ -385,7 +385,9 @@ def check_resources(world, before):
             print(run("ls", "-l", f"/proc/{node.process.pid}/fd"))
             raise
         # The sanitizer keeps what is freed, and reports leaks at the exit instead.
-        assert SANITIZED or node.anonymous_kib() <= before["heap"] + SPARE_HEAP_KIB
+        grown = node.anonymous_kib() - before["heap"]
+        world.say(f"a heap has grown by {grown} KiB")
+        assert SANITIZED or grown <= SPARE_HEAP_KIB
 
 
 @pytest.fixture(params=seeds(), ids="seed-{}".format)
