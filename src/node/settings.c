@@ -598,6 +598,9 @@ void settings_warn(void)
         known[i] = environment_name(&table[i], own[i], sizeof own[i]);
     memcpy(known + SETTINGS, others, sizeof others);
     unknown_variables_each(environ, known, warn_of_unknown);
+    if (setting_text_variable(segment_variable, false) != NULL)
+        LOG_WARN("node", "a variable for tests is set: entries larger than its value fail",
+                 FIELD_TEXT("name", segment_variable));
 }
 
 static void print_list(const struct setting_list *list, FILE *to)
