@@ -122,7 +122,7 @@ def backing_up(node: Node, stack: contextlib.ExitStack) -> Iterator[float]:
         yield timed(lambda: publish(node))
 
 
-# With the goal for the longest delay, in milliseconds.
+# With the goal for the median, in milliseconds.
 ROWS = (
     (scheduled, 1000), (tail, 500), (restart, 5000), (revoked, 5000),
     (discarding, 2000), (recovering, 2000), (backing_up, 2000),
@@ -131,6 +131,7 @@ ROWS = (
 
 def bench(arguments: argparse.Namespace) -> None:
     print("\n| until | median ms | longest | goal |\n|---|---|---|---|")
+    missed = []
     for measure, goal in ROWS:
         with contextlib.ExitStack() as stack:
             node = Node(arguments.binary, arguments.data_dir, arguments.flags).start()
@@ -138,6 +139,10 @@ def bench(arguments: argparse.Namespace) -> None:
             delays = [1000 * each for each in measure(node.begin(), stack)]
         print(
             f"| {measure.__doc__} | {statistics.median(delays):,.1f} | {max(delays):,.0f} "
-            f"| {goal:,}{': missed' if max(delays) > goal else ''} |",
+            f"| {goal:,} |",
             flush=True,
         )
+        if statistics.median(delays) > goal:
+            missed.append(measure.__name__)
+    if missed:
+        sys.exit(f"bench: these have missed their goals: {', '.join(missed)}")

@@ -11,8 +11,8 @@ SKIPPED = 77  # The exit code.
 # The exit codes which say that all tests have run, and some failed.
 TESTS_FAILED = {"black_box": 1, "unit_tests": 8, "node_tests": 1}
 CRASH = re.compile(r"Sanitizer|runtime error:|failed with exception|Assertion `|a node ended with")
-# What the tests of three members say of entries that are lost or differ.
-LOST_ENTRIES = re.compile(r"hashes\[|all entries on all members|is another one|has failed:")
+# What a unit test says when it has waited in vain, unless for entries, which may be lost.
+STALL = re.compile(r"not within \d+ s(?!: all entries)|clock_ms\(\) < end")
 
 
 @dataclass
@@ -75,7 +75,8 @@ def ctest_verdict(step: Step, name: str, output: str) -> str:
     exited = re.search(rf" - {re.escape(name)} \(Failed\)", step.read(""))
     if CRASH.search(output) or not exited or "FAILED TEST(S)" not in output:
         return "it has crashed or hung, or a sanitizer has reported"
-    return "the check is about entries" if LOST_ENTRIES.search(output) else ""
+    failures = re.findall(r"(\d+) FAILED TEST", output)
+    return "" if failures == ["1"] and STALL.search(output) else "it does not look like a stall"
 
 
 def read_junit(step: Step, results: Results) -> None:
@@ -89,7 +90,7 @@ def read_junit(step: Step, results: Results) -> None:
             results.failed.append(Failure(step, name, final))
         elif skipped is not None:
             results.skipped.append(skipped.get("message", name))
-        else:
+        elif name:  # Otherwise it was interrupted.
             results.passed.append(name)
         # To ctest a program of cmocka is one test, whatever it skips.
         inner = re.findall(r"\[  SKIPPED \] (test_\w+)", output)

@@ -40,8 +40,9 @@ begin_rerun() { # $1: the folder of its results, $2: the test
 # Notes what is needed to run tests of this step again.
 remember() { # $1: the function that runs them, $2: its build or files
     printf '%s\n' "$@" >"$report.runner"
-    declare -px | grep -E '^declare -x (POSTOFFICE_|TSAN_)' |
-        grep -v ' POSTOFFICE_RESULTS=' >"$report.variables"
+    # Not all of them: a person's own may hold a token.
+    declare -p TSAN_OPTIONS POSTOFFICE_{SEED,SHAKE,SLOW,WEATHER,TEST_DEFAULTS} \
+        POSTOFFICE_{KUBERNETES_TOOLS,MANIFESTS,RELEASE,RELEASED} >"$report.variables" 2>/dev/null
 }
 
 # Runs a command, and shows its output only if it fails. It may write its results to $report.xml or
@@ -91,7 +92,7 @@ rebuild() { # $@: as for remember
     unit_tests) step "build $2" build "$2" ;;
     black_box) step "build $2" build "$2" postoffice ;;
     node_tests) step "build release" build release postoffice ;;
-    esac
+    esac || { touch "$logs/unbuilt" && return 1; }
 }
 
 # Tests with real clocks wait more than they compute, so several run for each two processors.

@@ -147,6 +147,7 @@ class Node:
         self.token = None  # Shown with every request that has none of its own.
         self.binary = BINARY
         self.segment_bytes = SEGMENT_BYTES
+        self.ended_badly = False  # Once, other than by kill().
         MADE.append(self)
 
     # ---- The process ----
@@ -193,6 +194,7 @@ class Node:
     def wait_exit(self, timeout=PATIENCE):
         code = self.process.wait(timeout)
         self.process = None
+        self.ended_badly |= code != 0
         return code
 
     def terminate(self):
@@ -205,7 +207,8 @@ class Node:
 
     def kill(self):
         self.process.kill()
-        self.wait_exit()
+        self.ended_badly |= self.process.wait(PATIENCE) not in (0, -signal.SIGKILL)
+        self.process = None
 
     def close(self):
         """Ends it as a good node ends, checks that it did, and cleans up."""

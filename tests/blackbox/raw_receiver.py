@@ -59,6 +59,9 @@ class RawReceiver:
         self._open.discard(connection)
 
     def close(self):
+        # Ends accept(). After a pause it would go on with the next owner of this descriptor.
+        with contextlib.suppress(OSError):
+            self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         for connection in list(self._open):
             with contextlib.suppress(OSError):

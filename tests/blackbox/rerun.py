@@ -1,7 +1,8 @@
 """Tells scripts/test which failures a stalled machine may have caused, so that it may rerun them.
 
 A crash, a sanitizer's report, a lost message or a duplicate may show once in a hundred runs, and
-must not be rerun. Tests check for the last two in many ways, so in doubt a failure is final.
+must not be rerun. Tests check for the last two in many ways, so a failure is final unless it looks
+like a stall, and nothing speaks against that.
 """
 
 import re
@@ -13,10 +14,12 @@ import pytest
 import node
 import receiver
 
+# In the error: a time-out, a connection that the node gave up, or an answer during an election.
+STALL = re.compile(r"(Timeout|ConnectionReset|BrokenPipe)Error|AssertionError: (waited |<50[34] )")
 # In a statement that led to the failure.
 ABOUT_MESSAGES = re.compile(
     r"arriv|backlog|count|deliver|duplicate|history|\bids\b|kept|len\(|marked|message|payload"
-    r"|promise|receiv|request(s|\.)|stored|wait_(agreement|for|state)"
+    r"|lost|missing|promise|receiv|recover|request(s|\.)|stored|wait_(agreement|for|state)"
 )
 FATAL_SIGNALS = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)
 # As Python and as a shell tell them; then those of the sanitizers.
@@ -43,11 +46,6 @@ def pytest_runtest_logstart():
     _reasons.clear()
 
 
-def pytest_assertrepr_compare(left, right):
-    if all(isinstance(side, (list, tuple, set, dict)) for side in (left, right)):
-        _reasons.append("two collections differ, which may be of messages")
-
-
 def _evidence():
     if not _processes:
         yield "it runs no program"
@@ -58,6 +56,8 @@ def _evidence():
     for each in node.MADE:
         if each.process is not None and each.process.poll() is not None:
             yield "a node has ended by itself"
+        if each.ended_badly:
+            yield "a node has ended with an error"
         if each.log_path.exists() and any(sign in each.log() for sign in node.SANITIZER_SIGNS):
             yield "a sanitizer has reported"
 
@@ -78,7 +78,9 @@ def pytest_runtest_makereport(item, call):
         _reasons.extend(_evidence())
         if call.when == "teardown":
             _reasons.append("it did not end cleanly")
-        if call.excinfo is None or _is_about_messages(item, call.excinfo):
+        if call.excinfo is None or not STALL.match(call.excinfo.exconly()):
+            _reasons.append("it does not look like a stall")
+        elif _is_about_messages(item, call.excinfo):
             _reasons.append("the check is about messages")
     # The JUnit report takes the properties of this phase.
     if call.when == "teardown":

@@ -7,6 +7,8 @@ import pytest
 
 from node import free_port, run_program, wait_until
 
+pytestmark = pytest.mark.on_disk
+
 
 def check(*arguments):
     done = run_program("check", *arguments, "--json")

@@ -11,6 +11,8 @@ from receiver import Reply
 from test_rules import metric
 from test_scrub import scrubbed
 
+pytestmark = pytest.mark.on_disk
+
 NEEDLE = "find-this-payload"
 DAMAGED = "this node's state is damaged"
 UNAPPLIED = "this node applies no more"

@@ -2,9 +2,13 @@
 
 import json
 
+import pytest
+
 from node import run_program, wait_until
 from receiver import fail_first
 from released_data import told_of, unpack
+
+pytestmark = pytest.mark.on_disk
 
 
 KNOWN = 5  # By this program.

@@ -15,6 +15,8 @@ from test_members import join
 from test_rules import metric
 from test_scrub import scrubbed
 
+pytestmark = pytest.mark.on_disk
+
 REPAIRED = "the store was repaired"
 DATABASES = ["log", "topic", "pub", "hot", "exc", "bkey"]
 if os.environ.get("POSTOFFICE_SLOW"):

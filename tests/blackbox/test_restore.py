@@ -14,6 +14,8 @@ from test_feature_level import KNOWN, level
 from test_pubsub import level_reached
 from test_released import differences
 
+pytestmark = pytest.mark.on_disk
+
 
 def backup(node, file, *flags):
     done = run_program("backup", file, f"--url={node.url}", "--json", *flags)

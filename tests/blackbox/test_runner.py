@@ -43,6 +43,7 @@ UNIT = """
 #include <stdlib.h>
 #include <uv.h>
 #include <cmocka.h>
+#define LATE print_error("not within 60 s: a leader")
 #define LOOP uv_run(uv_default_loop(), UV_RUN_NOWAIT)
 static void test_it(void **state) { if (mkdir("ran", 0700) == 0) { %s; } }
 int main(void) {
@@ -114,7 +115,8 @@ def project(tmp_path):
 
 
 def test_two_stalled_tests_are_rerun_and_shown_with_their_first_logs(project):
-    code, output = project.test(project.failing_once(a=STALL, b=STALL, good="pass"))
+    waits = "from node import wait_until\nwait_until(bool, 'it leads', 0)"
+    code, output = project.test(project.failing_once(a=STALL, b=waits, good="pass"))
     assert code == 0 and output.endswith("\n4 passed, 0 failed\n")
     assert re.findall(r"(?m)^FLAKY .*::(\w+)", output) == ["test_a", "test_b"]
     assert "TimeoutError: a stall" in output and "log lines:" in output
@@ -131,6 +133,9 @@ def test_three_failures_are_not_rerun_and_failed_runs_only_them(project):
     code, output = project.test(project.failing_once(a=STALL, b=STALL, c=STALL, good="pass"))
     assert code == 1 and output.endswith(" 3 failed\n")
     assert project.ran() == ["a", "b", "c", "good"]
+    project.write("CMakeLists.txt", "broken")
+    assert project.test("--failed")[0] == 1
+    project.write("CMakeLists.txt", PROJECT)
     assert project.test("--failed")[0] == 0
     assert project.ran() == ["a", "a", "b", "b", "c", "c", "good"]
     assert project.test("--failed") == (0, "nothing has failed\n")
@@ -144,8 +149,9 @@ def test_real_faults_are_never_rerun(project):
         "exit": ("node.process.kill()", "ended by itself|not end cleanly"),
         "report": ("node.log_path.write_text('ERROR: AddressSanitizer')", "not end cleanly"),
         "lost": ("receiver.wait_messages([1], timeout=0)", "about messages"),
-        "not_stored": ("node.message(1)", "about messages"),
-        "gap": ("assert [1, 3] == [1, 2, 3]", "collections differ"),
+        "not_stored": ("node.message(1)", "not look like a stall"),
+        "gap": ("assert [1, 3] == [1, 2, 3]", "not look like a stall"),
+        "error": (f"node.process.kill()\nnode.wait_exit()\n{STALL}", "with an error"),
         "twice": (f"{post}\n{post}\n{STALL}", "without a mark"),
     }
     project.failing_once(**{name: body for name, (body, _) in faults.items()})
@@ -158,10 +164,10 @@ def test_real_faults_are_never_rerun(project):
 
 @pytest.mark.parametrize(
     "fault, rerun",
-    [("LOOP; fail()", True), ("fail()", False), ("LOOP; abort()", False),
-     ("LOOP; raise(SIGSEGV)", False)],
+    [("LOOP; LATE; fail()", True), ("LOOP; fail()", False), ("LATE; fail()", False),
+     ("LOOP; LATE; abort()", False), ("LOOP; LATE; raise(SIGSEGV)", False)],
 )  # fmt: skip
-def test_a_unit_test_is_rerun_only_with_a_real_clock_and_no_crash(project, fault, rerun):
+def test_a_unit_test_is_rerun_only_after_a_real_time_out_and_no_crash(project, fault, rerun):
     project.write("CMakeLists.txt", PROJECT + UNIT_PROJECT)
     code, output = project.test(project.write("tests/unit/raft/test_sample.c", UNIT % fault))
     assert code == (0 if rerun else 1)

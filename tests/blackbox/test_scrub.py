@@ -4,9 +4,13 @@ import shutil
 import socket
 from pathlib import Path
 
+import pytest
+
 from node import PATIENCE, wait_until
 from test_check import flip
 from test_rules import metric
+
+pytestmark = pytest.mark.on_disk
 
 
 def scrubbed(node):
