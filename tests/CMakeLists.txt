@@ -187,3 +187,8 @@ sim_mutant(last-unreadable 20 --script last_unreadable)
 sim_mutant(damaged-stays 20 --script damaged_leader)
 sim_mutant(stale-read 20 --script stale_read)
 sim_mutant(lagging-counts 20 --script lagging_voter)
+# These test the tests, and search for long, so they run only nightly.
+foreach(mutant old-answers deletion-unheard b3-settle b14)
+    set_property(TEST sim/without/${mutant} APPEND PROPERTY LABELS heavy)
+endforeach()
+set_property(TEST storage/test_twists APPEND PROPERTY LABELS heavy)

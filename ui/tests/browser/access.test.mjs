@@ -6,6 +6,8 @@ import test from 'node:test'
 import { settled, visit } from '../world.mjs'
 
 const axe = new URL('../../node_modules/axe-core/axe.min.js', import.meta.url)
+// Each takes half a minute, so the narrow one is left to `scripts/test --nightly`.
+const widths = 'POSTOFFICE_TEST_DEFAULTS' in process.env ? [1280, 380] : [1280]
 const pages = {
     '': 'Overview',
     publishers: 'Publishers',
@@ -69,7 +71,7 @@ test('access', async (t) => {
             await page.getByRole('heading', { name: title, level: 1 }).waitFor()
             await settled(page)
             const found = []
-            for (const width of [1280, 380]) {
+            for (const width of widths) {
                 await page.setViewportSize({ width, height: 900 })
                 for (const colorScheme of ['light', 'dark']) {
                     const here = await violations(page, colorScheme)
