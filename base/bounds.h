@@ -258,6 +258,9 @@ enum {
     BOUND_HTTP2_TARGETS = 1024,
     /* TLS sessions with targets that can be resumed, some KiB each. */
     BOUND_TLS_SESSIONS = 1024,
+    /* Silence on a connection before each TCP keep-alive. NATs and firewalls forget a silent
+     * connection, some after a minute, and then drop the answer that it waits for. */
+    BOUND_TCP_SILENCE_SECONDS = 30,
     BOUND_DESCRIPTION = 1024,
     /* Terms of new messages that the index has not taken in yet: of half a second of hundreds of
      * thousands. */
