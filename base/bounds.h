@@ -258,6 +258,8 @@ enum {
     BOUND_HTTP2_TARGETS = 1024,
     /* TLS sessions with targets that can be resumed, some KiB each. */
     BOUND_TLS_SESSIONS = 1024,
+    /* Publishers whose connections are remembered, about 130 bytes each, deleted ones included. */
+    BOUND_PUBLISHERS_REMEMBERED = 64 * 1024,
     /* Silence on a connection before each TCP keep-alive. NATs and firewalls forget a silent
      * connection, some after a minute, and then drop the answer that it waits for. */
     BOUND_TCP_SILENCE_SECONDS = 30,

@@ -229,6 +229,7 @@ static void part(struct carried *carried, bool keep)
     set_timeout(carried, 0);
     carried->connection = NULL;
     connection->carried = NULL;
+    carried->kept_descriptor = keep ? connection->descriptor : -1;
     if (keep)
         enter_idle(connection, carried->idle_ms_max);
     else
@@ -539,7 +540,9 @@ static void shake_hands(struct connection *connection)
     if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
         tls_client_explain(connection->tls, &connection->endpoint, connection->carried->error,
                            CURL_ERROR_SIZE);
-    all->used_us += clock_us() - began_us;
+    uint64_t used_us = clock_us() - began_us;
+    all->used_us += used_us;
+    connection->carried->used_us += used_us;
     if (rc == 1) {
         connection->handshakes = false;
         if (!begin(connection))

@@ -71,9 +71,11 @@ struct carried {
     /* The result. */
     struct response_reader answer;
     struct ip_address peer;
-    size_t sent; /* Bytes of head and body. */
-    bool began;  /* allows() returned true. */
-    bool reused; /* The connection had carried other requests. */
+    size_t sent;         /* Bytes of head and body. */
+    bool began;          /* allows() returned true. */
+    bool reused;         /* The connection had carried other requests. */
+    int kept_descriptor; /* Of the connection, which is idle now; -1: it was closed. */
+    uint64_t used_us;    /* Each step of a TLS handshake adds its time. */
 
     /* Private. */
     struct connection *connection; /* NULL: it has ended. */

@@ -14,6 +14,15 @@ enum {
 
 /* ---- Events ---- */
 
+void curl_loop_meter(struct curl_loop *loop, struct curl_transfer *transfer)
+{
+    if (loop->metered != NULL)
+        loop->metered->used_us += clock_us() - loop->metered_from_us;
+    loop->metered = transfer != NULL && transfer->is_metered ? transfer : NULL;
+    if (loop->metered != NULL)
+        loop->metered_from_us = clock_us();
+}
+
 void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
 {
     uint64_t began_us = clock_us();
@@ -21,6 +30,7 @@ void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
     /* A transfer that libcurl cannot go on with is ended by its timer. */
     (void)curl_multi_socket_action(loop->multi, descriptor, events, &running);
     curl_sockets_continue_refused(loop);
+    curl_loop_meter(loop, NULL);
     socket_share_trim(loop->share);
     loop->may_have_finished = true;
     loop->used_us += clock_us() - began_us;

@@ -32,6 +32,9 @@ struct curl_transfer {
     void (*on_timer)(struct curl_transfer *transfer);
     /* How long the connection may be idle after the transfer. */
     uint32_t idle_ms_max;
+    /* While this is set, the time that libcurl spends on its connection is added to used_us. */
+    bool is_metered;
+    uint64_t used_us;
 
     /* Known from the last curl_loop_add() on. */
     bool has_peer;          /* It got a connection, ... */
@@ -64,6 +67,8 @@ void curl_loop_remove(struct curl_transfer *transfer);
 void curl_loop_set_timer(struct curl_transfer *transfer, uint64_t at_ms);
 /* Notes that the transfer's connection is ready. Call it from CURLOPT_PREREQFUNCTION. */
 void curl_loop_connected(struct curl_transfer *transfer, const char *address);
+/* Returns the socket of its connection; -1: it is closed, or not known. */
+int curl_loop_descriptor(const struct curl_transfer *transfer);
 /* Returns the bytes of its connection that are not acknowledged. */
 size_t curl_loop_queued(const struct curl_transfer *transfer);
 /* Removes a transfer that has ended with CURLOPT_CONNECT_ONLY. Returns its connected socket, which

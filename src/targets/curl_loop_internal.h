@@ -22,6 +22,8 @@ struct curl_loop {
     LIST_HEAD(, curl_transfer) refused; /* To continue with the next address. */
     LIST_HEAD(, curl_socket) sockets;
     struct table sockets_by_descriptor;
+    struct curl_transfer *metered; /* libcurl works for it; may be NULL. */
+    uint64_t metered_from_us;      /* By clock_us(). */
     bool may_have_finished;
     uint64_t used_us; /* By libcurl in this turn of the loop. */
     bool postponed;   /* Events of sockets wait for the next turn. */
@@ -31,6 +33,8 @@ struct curl_loop {
     void *closed_context;
 };
 
+/* Notes for which transfer libcurl works from now on, until curl_loop_act() returns; may be NULL. */
+void curl_loop_meter(struct curl_loop *loop, struct curl_transfer *transfer);
 /* Lets libcurl handle events of a socket, or its timer (CURL_SOCKET_TIMEOUT). */
 void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events);
 /* Returns whether libcurl must leave its work for the next turn of the loop. A TLS handshake takes

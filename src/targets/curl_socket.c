@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { IDLE_CHECK_MS = 250 };
@@ -38,15 +37,9 @@ struct curl_socket {
     bool is_shut_down;
 };
 
-static ino_t inode_of(curl_socket_t descriptor)
-{
-    struct stat status;
-    return fstat(descriptor, &status) == 0 ? status.st_ino : 0;
-}
-
 static bool is_open(const struct curl_socket *socket)
 {
-    return socket->connects == NULL || inode_of(socket->descriptor) == socket->inode;
+    return socket->connects == NULL || socket_inode(socket->descriptor) == socket->inode;
 }
 
 static void socket_unregister(struct curl_socket *socket);
@@ -140,9 +133,15 @@ static void end_connecting(struct curl_transfer *transfer)
 
 void curl_loop_connected(struct curl_transfer *transfer, const char *address)
 {
+    curl_loop_meter(transfer->loop, NULL);
     end_connecting(transfer);
     if (!transfer->has_peer && address != NULL)
         transfer->has_peer = ip_address_parse(address, &transfer->peer);
+}
+
+int curl_loop_descriptor(const struct curl_transfer *transfer)
+{
+    return transfer->socket == NULL ? -1 : transfer->socket->descriptor;
 }
 
 size_t curl_loop_queued(const struct curl_transfer *transfer)
@@ -199,6 +198,12 @@ static int set_poll(struct curl_socket *socket, int events)
     return uv_poll_start(&socket->poll, events, on_event);
 }
 
+static void act(const struct curl_socket *socket, int flags)
+{
+    curl_loop_meter(socket->loop, socket->connects != NULL ? socket->connects : socket->user);
+    curl_loop_act(socket->loop, socket->descriptor, flags);
+}
+
 /* Handles an error for which libuv has stopped the poll. libcurl first reads what the peer sent
  * before: there may be a response. */
 static void on_error(struct curl_socket *socket)
@@ -206,7 +211,7 @@ static void on_error(struct curl_socket *socket)
     struct curl_loop *loop = socket->loop;
     curl_socket_t descriptor = socket->descriptor;
     socket->polled = 0;
-    curl_loop_act(loop, descriptor, CURL_CSELECT_IN | CURL_CSELECT_OUT);
+    act(socket, CURL_CSELECT_IN | CURL_CSELECT_OUT);
     socket = socket_of(loop, descriptor); /* It may have been closed. */
     if (socket != NULL && socket->polled != socket->wanted)
         set_poll(socket, socket->wanted);
@@ -237,7 +242,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
      * already there. */
     if ((events | socket->wanted) & UV_READABLE)
         flags |= CURL_CSELECT_IN;
-    curl_loop_act(loop, socket->descriptor, flags);
+    act(socket, flags);
 }
 
 /* ---- Idle connections ---- */
@@ -401,6 +406,7 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
         return CURL_SOCKET_BAD;
     if (!transfer->allows(transfer, &address->addr))
         return CURL_SOCKET_BAD;
+    curl_loop_meter(transfer->loop, transfer); /* libcurl may go on to the handshake at once. */
     curl_socket_t descriptor =
         socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
     descriptor = socket_share_admit(transfer->loop->share, descriptor);
@@ -415,7 +421,7 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     if (closed != NULL)
         socket_unregister(closed);
     struct curl_socket *made = socket_register(transfer->loop, descriptor, true);
-    made->inode = inode_of(descriptor);
+    made->inode = socket_inode(descriptor);
     made->wanted = wanted;
     (void)ip_address_of_socket(&address->addr, &made->peer, NULL);
     set_connecting(made, transfer, is_extra);

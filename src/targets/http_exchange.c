@@ -24,10 +24,69 @@ static struct http_exchange *exchange_of(struct curl_transfer *transfer)
     return container_of(transfer, struct http_exchange, transfer);
 }
 
+/* ---- The share of handshakes ---- */
+
+/* The first request that waits is woken by its own timer. */
+static void schedule_next_handshake(const struct handshake_share *share)
+{
+    uint64_t at_us;
+    struct tls_handshake *next = handshake_share_next(share, &at_us);
+    if (next == NULL)
+        return;
+    struct http_exchange *exchange = container_of(next, struct http_exchange, handshake);
+    if (exchange->way == POSTPONED)
+        curl_loop_set_timer(&exchange->transfer, at_us / 1000u + 1);
+}
+
+/* Returns whether a new connection may be made now. Only libcurl knows whether it needs one, so this
+ * is asked when it wants a socket. A refusal ends the transfer, and the request is postponed. */
+static bool begin_handshake(struct http_exchange *exchange)
+{
+    if (exchange->handshakes == NULL || !exchange->goal.secure)
+        return true;
+    exchange->transfer.is_metered =
+        handshake_share_begin(exchange->handshakes, &exchange->handshake, clock_us());
+    schedule_next_handshake(exchange->handshakes);
+    return exchange->transfer.is_metered;
+}
+
+static void end_handshake(struct http_exchange *exchange)
+{
+    uint64_t cost_us = exchange->transfer.used_us + exchange->carried.used_us;
+    exchange->transfer.is_metered = false;
+    exchange->transfer.used_us = 0;
+    exchange->carried.used_us = 0;
+    if (exchange->handshake.state == TLS_HANDSHAKE_NONE)
+        return;
+    handshake_share_end(exchange->handshakes, &exchange->handshake, cost_us, clock_us());
+    schedule_next_handshake(exchange->handshakes);
+}
+
+void http_exchange_postpone(struct http_exchange *exchange)
+{
+    curl_loop_set_timer(&exchange->transfer, 0);
+    curl_loop_remove(&exchange->transfer);
+    exchange->in_loop = false;
+    exchange->way = POSTPONED;
+    exchange->postponed_us = clock_us();
+    schedule_next_handshake(exchange->handshakes);
+}
+
+static void resume(struct http_exchange *exchange)
+{
+    if (!begin_handshake(exchange))
+        return;
+    exchange->started_us += clock_us() - exchange->postponed_us;
+    if (!http_exchange_begin_kept(exchange))
+        http_exchange_begin(exchange);
+}
+
 /* ---- Callbacks of libcurl ---- */
 
 static uint32_t idle_ms_of(const struct http_exchange *exchange)
 {
+    if (exchange->closes)
+        return 0;
     return exchange->repeats_safely ? KEEP_ALIVE_MS_MAX : KEEP_ALIVE_MS;
 }
 
@@ -77,7 +136,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
     if (slice_take_prefix(&line, "retry-after:") && line.length <= sizeof exchange->retry_after) {
         memcpy(exchange->retry_after, line.data, line.length);
         exchange->retry_after_length = line.length;
-    } else if (slice_take_prefix(&line, "keep-alive:")) {
+    } else if (!exchange->closes && slice_take_prefix(&line, "keep-alive:")) {
         exchange->transfer.idle_ms_max = keep_alive_ms(line);
         exchange->carried.idle_ms_max = exchange->transfer.idle_ms_max;
     } else if (slice_is(line, "\r\n") && is_refused_early(exchange)) {
@@ -106,6 +165,10 @@ static bool allows_connection(struct curl_transfer *transfer, const struct socka
     exchange->began = false;
     exchange->reused = false;
     const char *reason = refusal_of(exchange, address);
+    /* Once it waits, no other address is tried either: the first one is the best. */
+    if (exchange->handshake.state == TLS_HANDSHAKE_WAITING ||
+        (reason == NULL && !begin_handshake(exchange)))
+        return false;
     if (reason == NULL)
         exchange->reached = true;
     else
@@ -128,6 +191,7 @@ static bool is_delivered(struct curl_transfer *transfer)
 static bool may_go_out(struct http_exchange *exchange)
 {
     const struct http_rules *rules = exchange->rules;
+    end_handshake(exchange);
     exchange->not_sent = !rules->allows(rules->context, exchange);
     if (exchange->not_sent)
         return false;
@@ -177,6 +241,10 @@ static uint64_t look(struct http_exchange *exchange)
 static void on_timer(struct curl_transfer *transfer)
 {
     struct http_exchange *exchange = exchange_of(transfer);
+    if (exchange->way == POSTPONED) {
+        resume(exchange);
+        return;
+    }
     uint64_t next_ms = exchange->began ? look(exchange) : 0;
     if (next_ms != 0)
         curl_loop_set_timer(transfer, next_ms);
@@ -319,7 +387,6 @@ static void set_version(struct http_exchange *exchange)
     CURL *easy = exchange->transfer.easy;
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
                      exchange->http2 ? (long)CURL_HTTP_VERSION_2TLS : (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 0L);
 }
 
 static void set_proxy(struct http_exchange *exchange)
@@ -375,6 +442,9 @@ static void begin_by_curl(struct http_exchange *exchange)
     CURL *easy = exchange->transfer.easy;
     if (exchange->method != exchange->method_set)
         set_method(exchange);
+    /* The first use of the authorities reads their files, which is no cost of a handshake. */
+    if (exchange->goal.secure && exchange->way == BY_CURL)
+        (void)ca_store_authorities(exchange->rules->ca_store);
     forget_names(exchange);
     set_url(exchange);
     set_version(exchange);
@@ -385,6 +455,8 @@ static void begin_by_curl(struct http_exchange *exchange)
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, exchange->connect_to);
     if (exchange->method == HTTP_POST)
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)exchange->body.length);
+    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE,
+                     (long)(exchange->closes && exchange->way == BY_CURL));
     curl_easy_setopt(
         easy, CURLOPT_FRESH_CONNECT,
         (long)(exchange->fresh || exchange->barred != NULL || exchange->way == BY_CURL_CONNECTS));
@@ -504,6 +576,7 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up)
     if (exchange->in_loop)
         curl_loop_remove(&exchange->transfer);
     exchange->in_loop = false;
+    end_handshake(exchange);
 }
 
 void http_exchange_cancel(struct http_exchange *exchange)

@@ -14,6 +14,7 @@
  *
  * `timeout_ms` bounds the wait for a connection, each stall while the request goes out, and then the
  * wait for the whole response (progress.h). The response of a GET may take longer while it moves.
+ * A wait for the share of handshakes counts neither for that nor for the attempt's duration.
  *
  * Redirects are not followed. Responses are bounded and never decompressed. docs/delivery.md lists
  * the result of each kind of response and failure.
@@ -26,6 +27,7 @@
 #include "ca_store.h"
 #include "connection.h"
 #include "curl_loop.h"
+#include "handshake_share.h"
 #include "http2_targets.h"
 #include "progress.h"
 #include "storage/model/model.h"
@@ -65,7 +67,9 @@ struct http_exchange {
     struct slice body;
     uint64_t started_us; /* By clock_us(); the wait for a connection counts from here. */
     uint32_t timeout_ms;
-    bool fresh; /* Use a new connection. */
+    bool fresh;                         /* Use a new connection. */
+    bool closes;                        /* Close the connection after the response. */
+    struct handshake_share *handshakes; /* NULL: they are not limited. */
     /* Sending it twice does no harm, so its connection is kept as long as any. */
     bool repeats_safely;
     enum http_method method;
@@ -82,6 +86,9 @@ struct http_exchange {
     bool stale;    /* A reused connection broke or stalled before any response, or the target has
                     * answered 408 on it. */
     bool not_sent; /* allows() returned false. */
+    bool reused;   /* Its connection had served other requests. */
+    /* After a response: the socket that stays open, which its pool owns; or -1. */
+    int kept_descriptor;
     struct progress progress; /* Of a request that went out. */
 
     /* Private. The libcurl handle is reused, and keeps the options that are the same for all
@@ -92,8 +99,11 @@ struct http_exchange {
         BY_CURL,
         BY_CURL_CONNECTS, /* The request will be carried. */
         CARRIED,
-        FAILED, /* Before it began: the attempt is filled in. */
+        POSTPONED, /* It waits for the share of handshakes. */
+        FAILED,    /* Before it began: the attempt is filled in. */
     } way;
+    struct tls_handshake handshake;
+    uint64_t postponed_us; /* Since when, by clock_us(). */
     struct carried carried;
     struct encoder head; /* Of the carried request. */
     CURLU *parsed;       /* The URL for libcurl; NULL: not set yet. */
@@ -109,7 +119,6 @@ struct http_exchange {
     bool had_tls;         /* The libcurl handle may have a TLS session. */
     bool full_handshake;  /* The target has refused to resume one. */
     bool began;           /* A connection has taken the request. */
-    bool reused;          /* That connection had served other requests. */
     bool is_given_up;     /* It was cancelled, or has ended without a whole response. */
     bool reached;         /* Some address of the target was allowed. */
     const char *refused;  /* Why an address was refused, or NULL. */
@@ -145,8 +154,8 @@ bool http_exchange_begin_kept(struct http_exchange *exchange);
 void http_exchange_begin(struct http_exchange *exchange);
 /* Ends a request without sending it: finished() is called in the next turn. Copies the text. */
 void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class, const char *text);
-/* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
- * request goes out again, and finished() will be called again. */
+/* Fills in the result. Returns false if the target refused HTTP/1.1 or a TLS session, or if
+ * the handshake must wait: then the request goes out later, and finished() will be called again. */
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
 /* Returns whether the whole request was sent, and has arrived as far as that is known: libcurl does
  * not tell. */

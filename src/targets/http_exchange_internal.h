@@ -23,6 +23,8 @@ const char *http_exchange_proxy_text(struct http_exchange *exchange, CURLcode co
 
 /* Takes the request off its connection. */
 void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
+/* Takes a request from libcurl until its handshake may run. */
+void http_exchange_postpone(struct http_exchange *exchange);
 /* Sends the request over the connection that libcurl has made for it. */
 void http_exchange_carry(struct http_exchange *exchange);
 

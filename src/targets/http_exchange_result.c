@@ -218,11 +218,18 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
     struct attempt *attempt = &exchange->attempt;
     if (exchange->way == FAILED)
         return true;
+    if (exchange->handshake.state == TLS_HANDSHAKE_WAITING) {
+        http_exchange_postpone(exchange);
+        return false;
+    }
     if (exchange->way == BY_CURL_CONNECTS && code == CURLE_OK) {
         http_exchange_carry(exchange);
         return false;
     }
     long status = http_exchange_status(exchange);
+    exchange->kept_descriptor = exchange->way == CARRIED
+                                    ? exchange->carried.kept_descriptor
+                                    : curl_loop_descriptor(&exchange->transfer);
     http_exchange_stop(exchange, !is_complete(exchange, code));
     if (refuses_http1(exchange, code)) {
         http2_targets_add(exchange->rules->http2_targets, exchange->url, clock_ms());

@@ -8,6 +8,7 @@
 #include "http_call.h"
 #include "oauth_tokens.h"
 #include "outgoing.h"
+#include "publisher_connections.h"
 #include "storage/model/attempt.h"
 
 #include <assert.h>
@@ -58,6 +59,7 @@ struct http_target {
     struct encoder sent_headers; /* Of the attempt that is being reported. */
     struct encoder response;     /* The same. */
     struct oauth_tokens *tokens;
+    struct publisher_connections *publishers;
     struct request_list live;
     struct request_list spare;
     uint32_t spare_count;
@@ -120,6 +122,8 @@ static void request_release(struct request *request)
 {
     struct http_target *target = request->target;
     LIST_REMOVE(request, link);
+    if (request->epoch != 0)
+        publisher_connections_release(target->publishers, request->publisher_id);
     shared_message_unref(request->shared);
     request->shared = NULL;
     if (target->spare_count >= SPARE_REQUESTS || target->closing) {
@@ -187,6 +191,8 @@ static void report(struct http_call *call)
     struct request *request = container_of(call, struct request, call);
     struct http_exchange *exchange = &call->exchange;
     uint16_t status = exchange->stale ? 0 : exchange->attempt.status;
+    if (request->epoch != 0)
+        publisher_connections_learn(request->target->publishers, request->publisher_id, exchange);
     if (status_list_has(encoder_slice(&request->success_statuses), status) &&
         http_exchange_is_sent(exchange)) {
         exchange->attempt.class = ATTEMPT_OK;
@@ -340,6 +346,11 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = delivery_timeout_ms(send);
     request->call.exchange.fresh = send->fresh;
+    request->call.exchange.closes = false;
+    request->call.exchange.handshakes = NULL;
+    if (send->epoch != 0) /* A user's test does not wait behind the backlog. */
+        publisher_connections_prepare(http->publishers, send->publisher_id,
+                                      &request->call.exchange);
     bool is_link = send->options->type == PUBLISHER_LINK;
     request->answer.length = 0;
     request->call.exchange.repeats_safely = is_link;
@@ -419,10 +430,16 @@ static void on_connections_closed(void *context)
     curl_loop_close(http->loop, on_loop_closed, http);
 }
 
-static void on_tokens_closed(void *context)
+static void on_publishers_closed(void *context)
 {
     struct http_target *http = context;
     connections_close(http->rules.connections, on_connections_closed, http);
+}
+
+static void on_tokens_closed(void *context)
+{
+    struct http_target *http = context;
+    publisher_connections_close(http->publishers, on_publishers_closed, http);
 }
 
 static void http_target_close(struct delivery_target *target, void (*closed)(void *context),
@@ -453,6 +470,7 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
     http->target.close = http_target_close;
     http->parts = *parts;
     http->signer = signer_new();
+    http->publishers = publisher_connections_new(parts->loop);
     http->rules =
         (struct http_rules){.context = http,
                             .refuses = refuses,

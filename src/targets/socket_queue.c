@@ -3,6 +3,7 @@
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 size_t socket_queue_bytes(int descriptor)
 {
@@ -20,4 +21,10 @@ void socket_queue_drop(int descriptor)
 {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     (void)connect(descriptor, &nowhere, sizeof nowhere);
+}
+
+ino_t socket_inode(int descriptor)
+{
+    struct stat status;
+    return fstat(descriptor, &status) == 0 ? status.st_ino : 0;
 }

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 /* Returns 0 if the kernel does not tell. */
 size_t socket_queue_bytes(int descriptor);
@@ -15,5 +16,8 @@ size_t socket_queue_bytes(int descriptor);
 void socket_queue_drop_on_close(int descriptor, bool drops);
 /* Drops them now, and resets the connection. The descriptor stays open. */
 void socket_queue_drop(int descriptor);
+
+/* Returns what tells a socket from a later one with the same descriptor; 0: it is closed. */
+ino_t socket_inode(int descriptor);
 
 #endif

@@ -1,0 +1,149 @@
+#include "publisher_connections.h"
+
+#include "base/clock.h"
+#include "base/memory.h"
+#include "base/table.h"
+#include "reuse.h"
+#include "socket_queue.h"
+#include "timeouts.h"
+
+#include <assert.h>
+#include <poll.h>
+#include <stdlib.h>
+
+struct entry {
+    uint32_t publisher_id;
+    uint32_t requests;
+    TAILQ_ENTRY(entry) unused_link; /* If it has no requests. */
+    struct handshake_share handshakes;
+    struct reuse reuse;
+    /* The probe's socket belongs to a pool, which may close it at any time. */
+    struct timer probe;
+    int probe_descriptor;
+    ino_t probe_inode;
+};
+
+struct publisher_connections {
+    struct timeouts probes;
+    struct table entries;       /* By publisher. */
+    TAILQ_HEAD(, entry) unused; /* The last used one last. */
+    uint32_t waiting_shares;
+    void (*closed)(void *context);
+    void *closed_context;
+};
+
+/* ---- Entries ---- */
+
+/* Returns false if all are in use. */
+static bool forget_oldest(struct publisher_connections *all)
+{
+    struct entry *entry = TAILQ_FIRST(&all->unused);
+    if (entry == NULL)
+        return false;
+    TAILQ_REMOVE(&all->unused, entry, unused_link);
+    timeouts_set(&all->probes, &entry->probe, 0);
+    table_set(&all->entries, entry->publisher_id, NULL);
+    free(entry);
+    return true;
+}
+
+static struct entry *add_entry(struct publisher_connections *all, uint32_t publisher_id)
+{
+    if (all->entries.count >= BOUND_PUBLISHERS_REMEMBERED)
+        (void)forget_oldest(all);
+    struct entry *entry = memory_new_zeroed(1, sizeof *entry);
+    entry->publisher_id = publisher_id;
+    handshake_share_init(&entry->handshakes, &all->waiting_shares);
+    table_set(&all->entries, publisher_id, entry);
+    return entry;
+}
+
+/* ---- Probes ---- */
+
+/* A connection that the target has closed is readable. */
+static void on_probe(struct timer *probe)
+{
+    struct entry *entry = container_of(probe, struct entry, probe);
+    struct pollfd readable = {.fd = entry->probe_descriptor, .events = POLLIN};
+    if (socket_inode(readable.fd) == entry->probe_inode && poll(&readable, 1, 0) == 0)
+        reuse_probe_passed(&entry->reuse);
+}
+
+static void begin_probe(struct publisher_connections *all, struct entry *entry, int descriptor)
+{
+    entry->probe_descriptor = descriptor;
+    entry->probe_inode = socket_inode(descriptor);
+    timeouts_set(&all->probes, &entry->probe, reuse_begin_probe(&entry->reuse, clock_ms()));
+}
+
+/* ---- Requests ---- */
+
+void publisher_connections_prepare(struct publisher_connections *all, uint32_t publisher_id,
+                                   struct http_exchange *exchange)
+{
+    struct entry *entry = table_get(&all->entries, publisher_id);
+    if (entry == NULL)
+        entry = add_entry(all, publisher_id);
+    else if (entry->requests == 0)
+        TAILQ_REMOVE(&all->unused, entry, unused_link);
+    entry->requests++;
+    exchange->handshakes = &entry->handshakes;
+    exchange->fresh |= entry->reuse.is_off;
+    exchange->closes = entry->reuse.is_off && !reuse_wants_probe(&entry->reuse, clock_ms());
+}
+
+void publisher_connections_learn(struct publisher_connections *all, uint32_t publisher_id,
+                                 const struct http_exchange *exchange)
+{
+    struct entry *entry = table_get(&all->entries, publisher_id);
+    if (exchange->stale) {
+        /* A stall or a 408 is not a silent close. */
+        if (exchange->attempt.class == ATTEMPT_PROTOCOL)
+            reuse_broke(&entry->reuse);
+    } else if (exchange->attempt.status != 0) {
+        if (exchange->reused)
+            reuse_answered(&entry->reuse);
+        else if (exchange->kept_descriptor >= 0 && reuse_wants_probe(&entry->reuse, clock_ms()))
+            begin_probe(all, entry, exchange->kept_descriptor);
+    }
+}
+
+void publisher_connections_release(struct publisher_connections *all, uint32_t publisher_id)
+{
+    struct entry *entry = table_get(&all->entries, publisher_id);
+    if (--entry->requests == 0)
+        TAILQ_INSERT_TAIL(&all->unused, entry, unused_link);
+}
+
+/* ---- Life ---- */
+
+struct publisher_connections *publisher_connections_new(uv_loop_t *loop)
+{
+    struct publisher_connections *all = memory_new_zeroed(1, sizeof *all);
+    TAILQ_INIT(&all->unused);
+    timeouts_init(&all->probes, loop, on_probe);
+    all->probes.timer.data = all;
+    return all;
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    struct publisher_connections *all = timer->data;
+    void (*closed)(void *) = all->closed;
+    void *context = all->closed_context;
+    timeouts_free(&all->probes);
+    table_close(&all->entries);
+    free(all);
+    closed(context);
+}
+
+void publisher_connections_close(struct publisher_connections *all, void (*closed)(void *context),
+                                 void *context)
+{
+    all->closed = closed;
+    all->closed_context = context;
+    while (forget_oldest(all))
+        ;
+    assert(all->entries.count == 0);
+    uv_close((uv_handle_t *)&all->probes.timer, on_timer_closed);
+}

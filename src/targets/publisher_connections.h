@@ -1,0 +1,26 @@
+/* publisher_connections.h - what is remembered of each publisher's connections: whether they can be
+ * reused (reuse.h), and what their handshakes have cost (handshake_share.h). At a bound, the
+ * publisher that has sent nothing for the longest is forgotten.
+ * Thread: the loop. */
+#ifndef POSTOFFICE_TARGETS_PUBLISHER_CONNECTIONS_H
+#define POSTOFFICE_TARGETS_PUBLISHER_CONNECTIONS_H
+
+#include "http_exchange.h"
+
+struct publisher_connections;
+
+struct publisher_connections *publisher_connections_new(uv_loop_t *loop);
+/* Frees the struct, then calls closed(). No request may be in flight. */
+void publisher_connections_close(struct publisher_connections *all, void (*closed)(void *context),
+                                 void *context);
+
+/* Sets `handshakes` and `closes` of a request that is about to begin, and may set `fresh`. */
+void publisher_connections_prepare(struct publisher_connections *all, uint32_t publisher_id,
+                                   struct http_exchange *exchange);
+/* Learns from a prepared request that has just ended. */
+void publisher_connections_learn(struct publisher_connections *all, uint32_t publisher_id,
+                                 const struct http_exchange *exchange);
+/* Must be called once for each prepared request, after it has ended or was cancelled. */
+void publisher_connections_release(struct publisher_connections *all, uint32_t publisher_id);
+
+#endif
