@@ -13,6 +13,8 @@ from node import wait_until
 from raw_receiver import RawReceiver, answers, read_request
 from test_feature_level import wait_level
 
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
 ANSWER = b"HTTP/1.1 204 No Content\r\n\r\n"
 LAST_ANSWER = b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n"
 WINDOW = 4
@@ -100,6 +102,7 @@ def loop_seconds(node):
     return int(Path(f"/proc/{node.process.pid}/schedstat").read_text().split()[0]) / 1e9
 
 
+@pytest.mark.solo
 def test_handshakes_leave_most_of_the_loop(trusting, name, costly_publisher):
     """A busy machine only makes their share smaller."""
     publisher = costly_publisher()

@@ -9,6 +9,8 @@ import pytest
 from node import PATIENCE, run_program, wait_until
 from raw_receiver import RawReceiver
 
+pytestmark = pytest.mark.libraries
+
 KEEP_ALIVE_TIMER = "02"
 
 
