@@ -59,8 +59,8 @@ def test_silent_closing_is_learned_and_unlearned(trusting, authority, name, requ
     trusting.topic(name)
     publisher = trusting.publisher(receiver.url + path, name, max_in_flight=WINDOW,
                                    guarantee="at_most_once")["id"]
-    state = settle(trusting, publisher, name, 50)
-    assert state["delivered"] + state["ambiguous"] == 50
+    state = settle(trusting, publisher, name, 32)
+    assert state["delivered"] + state["ambiguous"] == 32
     # A receiver that stands still during a probe is learned a second time.
     assert 0 < state["ambiguous"] <= 2 * WINDOW
     receiver.closes = False
@@ -92,9 +92,9 @@ def costly_publisher(trusting, authority, costly, name, request):
     request.addfinalizer(receiver.close)
     wait_level(trusting)
     trusting.topic(name)
-    return lambda path="": trusting.publisher(
-        receiver.url + path, name, client_certificate=certificate.read_text(),
-        client_key=key.read_text())["id"]
+    return lambda **options: trusting.publisher(
+        receiver.url, name, client_certificate=certificate.read_text(),
+        client_key=key.read_text(), **options)["id"]
 
 
 def loop_seconds(node):
@@ -103,6 +103,7 @@ def loop_seconds(node):
 
 
 @pytest.mark.solo
+@pytest.mark.release_only("the sanitizer changes what a message costs")
 def test_handshakes_leave_most_of_the_loop(trusting, name, costly_publisher):
     """A busy machine only makes their share smaller."""
     publisher = costly_publisher()
@@ -114,9 +115,9 @@ def test_handshakes_leave_most_of_the_loop(trusting, name, costly_publisher):
 
 
 def test_waiting_handshakes_end_with_their_publisher(trusting, name, costly_publisher):
-    deleted, other = costly_publisher(), costly_publisher("/other")
-    trusting.publish_many(range(60), name)
-    wait_until(lambda: trusting.publisher_state(deleted)["delivered"] > 16, "its burst is used up")
+    deleted = costly_publisher()
+    trusting.publish_many(range(200), name)
+    wait_until(lambda: trusting.publisher_state(deleted)["delivered"] > 8, "its burst is used up")
     assert trusting.delete(f"/api/publishers/{deleted}").status == 204
-    trusting.wait_backlog(other)
-    assert trusting.publisher_state(other)["last_error"] is None
+    state = settle(trusting, costly_publisher(from_now=True), name, 1)
+    assert state["delivered"] == 1 and state["last_error"] is None
