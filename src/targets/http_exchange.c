@@ -72,10 +72,22 @@ void http_exchange_postpone(struct http_exchange *exchange)
     schedule_next_handshake(exchange->handshakes);
 }
 
+/* Wakes the first request that waits, because a kept connection needs no handshake. */
+static void offer_connection(const struct handshake_share *share)
+{
+    uint64_t at_us;
+    struct tls_handshake *next = handshake_share_next(share, &at_us);
+    if (next == NULL)
+        return;
+    struct http_exchange *exchange = container_of(next, struct http_exchange, handshake);
+    if (exchange->way == POSTPONED && !exchange->fresh)
+        curl_loop_set_timer(&exchange->transfer, 1);
+}
+
+/* A request that gets neither its share nor a kept connection is postponed again, in its place. */
 static void resume(struct http_exchange *exchange)
 {
-    if (!begin_handshake(exchange))
-        return;
+    (void)begin_handshake(exchange);
     exchange->started_us += clock_us() - exchange->postponed_us;
     if (!http_exchange_begin_kept(exchange))
         http_exchange_begin(exchange);
@@ -577,6 +589,9 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up)
         curl_loop_remove(&exchange->transfer);
     exchange->in_loop = false;
     end_handshake(exchange);
+    if (!is_given_up && exchange->handshakes != NULL &&
+        (exchange->reused || exchange->kept_descriptor >= 0))
+        offer_connection(exchange->handshakes);
 }
 
 void http_exchange_cancel(struct http_exchange *exchange)
