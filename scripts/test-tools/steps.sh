@@ -105,6 +105,7 @@ shaken() { ${POSTOFFICE_SHAKE:+/usr/bin/python3 scripts/test-tools/shake.py} "$@
 
 unit_tests() { # $1: the preset, $2: as for jobs_for, then arguments of ctest
     remember unit_tests "$1"
+    local -x ASAN_OPTIONS=${ASAN_OPTIONS:-malloc_context_size=8:quarantine_size_mb=32}
     shaken ctest --test-dir "build-$1" --output-on-failure --no-tests=error -j "$(jobs_for "$2")" \
         --test-output-size-passed 1000000 --test-output-size-failed 10000000 \
         --output-junit "$report.xml" "${@:3}"

@@ -13,7 +13,7 @@ import pytest
 
 from node import SANITIZED
 
-pytestmark = pytest.mark.solo
+pytestmark = [pytest.mark.solo, pytest.mark.nightly]
 
 # A sanitized node takes ten times as long.
 KEPT, BROKEN = (6_000, 1_000) if SANITIZED else (80_000, 20_000)
