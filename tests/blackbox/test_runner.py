@@ -146,7 +146,7 @@ def test_real_faults_are_never_rerun(project):
     faults = {
         "crash": (f"node.process.send_signal(signal.SIGABRT)\nnode.wait_exit()\n{STALL}", "crash"),
         "command": (f"subprocess.run('kill -SEGV $$', shell=True)\n{STALL}", "crash"),
-        "exit": ("node.process.kill()", "ended by itself|not end cleanly"),
+        "exit": ("node.process.kill()", "with an error"),
         "report": ("node.log_path.write_text('ERROR: AddressSanitizer')", "not end cleanly"),
         "lost": ("receiver.wait_messages([1], timeout=0)", "about messages"),
         "not_stored": ("node.message(1)", "not look like a stall"),
