@@ -1,6 +1,7 @@
 #include "http/json/diagnosis.h"
 
 #include "base/slice_parse.h"
+#include "storage/model/attempt.h"
 #include "storage/model/options.h"
 
 #include <inttypes.h>
@@ -22,11 +23,6 @@ bool diagnosis_holds(const struct diagnosis *diagnosis)
 }
 
 /* ---- The cause ---- */
-
-static bool is_rejection(const struct attempt *attempt)
-{
-    return attempt->status == 400 || attempt->status == 413 || attempt->status == 422;
-}
 
 /* An older failure says nothing about the messages that wait now. Nor does one that has expired. */
 static bool last_attempt_failed(const struct publisher_counts *counts)
@@ -73,7 +69,7 @@ static enum cause cause_of_backlog(const struct publisher_view *view,
                                    const struct publisher_activity *activity, uint64_t now_ms)
 {
     const struct publisher_counts *counts = &view->counts;
-    bool rejects = is_rejection(&counts->last_error);
+    bool rejects = attempt_means(&counts->last_error, MEANS_REJECTED);
     bool is_late = counts->oldest_undelivered_ms != 0 &&
                    counts->oldest_undelivered_ms + DIAGNOSIS_LATE_MS <= now_ms;
     enum cause order = cause_of_order(view);
@@ -182,7 +178,7 @@ static const char *remedy(const struct attempt *error)
         return "Raise the target's limit, or wait: the publisher slows down by itself.";
     if (error->status == 507)
         return "Make room at the target: the messages then follow by themselves.";
-    if (is_rejection(error))
+    if (attempt_means(error, MEANS_REJECTED))
         return "Make the target accept what it has rejected, or discard that.";
     switch (error->class) {
     case ATTEMPT_TIMEOUT:

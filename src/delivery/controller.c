@@ -101,16 +101,10 @@ struct sample {
     uint64_t now_ms;
 };
 
-bool controller_is_refusal(const struct attempt *attempt)
-{
-    return attempt->class != ATTEMPT_OK && (attempt->status == 429 || attempt->status == 503);
-}
-
 bool controller_is_rejection(const struct target_result *result)
 {
-    uint16_t status = result->attempt->status;
     return result->fault == FAULT_OF_MESSAGE ||
-           (result->fault == FAULT_UNKNOWN && (status == 400 || status == 413 || status == 422));
+           (result->fault == FAULT_UNKNOWN && attempt_means(result->attempt, MEANS_REJECTED));
 }
 
 /* Returns whether the target has taken other messages since it last refused this one. */
@@ -216,7 +210,7 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
     /* Pub/Sub says so if a message is to blame. And there a few requests fail a whole backlog, of
      * which no message would be left to open the circuit. */
     bool points_at_target = sample->options->type == PUBLISHER_PUBSUB ||
-                            (message->ordered && attempt->status >= 502 && attempt->status <= 504);
+                            (message->ordered && attempt_means(attempt, MEANS_DOWN));
     bool is_certain = attempt_had_no_connection(attempt) ||
                       sample->result->fault == FAULT_OF_TARGET ||
                       (sample->hold_ms != 0 && !controller->last_succeeded) ||
@@ -274,7 +268,7 @@ enum verdict controller_judge(struct controller *controller,
         .now_ms = now_ms};
     if (controller->success_ms > now_ms) /* The clock was set back. */
         controller->success_ms = now_ms;
-    controller->suspects = controller_is_refusal(result->attempt) &&
+    controller->suspects = attempt_means(result->attempt, MEANS_REFUSED) &&
                            (message->holds > 0 || is_refused_alone(controller, &sample));
     controller->verdict = judge(controller, &sample, random);
     controller->last_succeeded = controller->verdict == VERDICT_DELIVERED;

@@ -83,7 +83,5 @@ enum verdict controller_judge(struct controller *controller,
 
 /* Returns whether the target says "not this one" in so many words. */
 bool controller_is_rejection(const struct target_result *result);
-/* Returns whether this is 429 or 503. */
-bool controller_is_refusal(const struct attempt *attempt);
 
 #endif

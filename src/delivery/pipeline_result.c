@@ -93,11 +93,11 @@ static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enu
     const struct attempt *attempt = &slot->outcome.attempt;
     uint32_t seconds_max = pipeline->options.retry_seconds_max;
     uint64_t held_ms = breaker_wake_ms(&controller->breaker, now_ms);
-    if (held_ms < pipeline->throttle.until_ms && controller_is_refusal(attempt))
+    if (held_ms < pipeline->throttle.until_ms && attempt_means(attempt, MEANS_REFUSED))
         held_ms = pipeline->throttle.until_ms;
     if (verdict != VERDICT_MESSAGE && held_ms > now_ms)
         return held_ms - now_ms;
-    if (verdict == VERDICT_SLOWER && controller_is_refusal(attempt)) {
+    if (verdict == VERDICT_SLOWER && attempt_means(attempt, MEANS_REFUSED)) {
         if (!controller->suspects && (slot->tried_ms == 0 || !pace_is_free(&controller->pace)))
             return 0; /* The pace decides. */
         uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS << (slot->holds < 20 ? slot->holds : 20);

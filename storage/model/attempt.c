@@ -37,12 +37,44 @@ void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
     attempt->headers = arena_copy(arena, attempt->headers);
 }
 
+/* 499 is CANCELLED of Google's APIs; 520 and 524 are Cloudflare's. */
+static unsigned meanings_of(uint16_t status)
+{
+    switch (status) {
+    case 400:
+    case 413:
+    case 422:
+        return MEANS_REJECTED;
+    case 429:
+        return MEANS_REFUSED;
+    case 503:
+        return MEANS_REFUSED | MEANS_DOWN;
+    case 502:
+        return MEANS_DOWN | MEANS_IN_DOUBT;
+    case 504:
+    case 524:
+        return MEANS_DOWN | MEANS_TIMED_OUT | MEANS_IN_DOUBT;
+    case 499:
+    case 520:
+        return MEANS_IN_DOUBT;
+    default:
+        return 0;
+    }
+}
+
+bool attempt_means(const struct attempt *attempt, enum meaning meaning)
+{
+    unsigned meanings = attempt->class == ATTEMPT_OK ? 0 : meanings_of(attempt->status);
+    if (attempt->class == ATTEMPT_TIMEOUT)
+        meanings |= MEANS_TIMED_OUT | MEANS_IN_DOUBT;
+    if (attempt->class == ATTEMPT_PROTOCOL)
+        meanings |= MEANS_IN_DOUBT;
+    return (meanings & meaning) != 0;
+}
+
 bool attempt_may_have_arrived(const struct attempt *attempt)
 {
-    uint16_t status = attempt->class == ATTEMPT_OK ? 0 : attempt->status;
-    /* 499 is CANCELLED of Google's APIs; 520 and 524 are Cloudflare's. */
-    return attempt->class == ATTEMPT_TIMEOUT || attempt->class == ATTEMPT_PROTOCOL ||
-           status == 499 || status == 502 || status == 504 || status == 520 || status == 524;
+    return attempt_means(attempt, MEANS_IN_DOUBT);
 }
 
 bool attempt_had_no_connection(const struct attempt *attempt)
@@ -91,7 +123,7 @@ bool attempt_history_has_failure(const struct attempt_history *history)
     for (uint32_t i = 0; i < history->count; i++) {
         const struct attempt *attempt = &history->attempts[i];
         if (attempt->class != ATTEMPT_OK && attempt->class != ATTEMPT_EXPIRED &&
-            !attempt_had_no_connection(attempt) && attempt->status != 429 && attempt->status != 503)
+            !attempt_had_no_connection(attempt) && !attempt_means(attempt, MEANS_REFUSED))
             return true;
     }
     return false;

@@ -16,6 +16,16 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit);
 /* Replaces the attempt's texts by copies in the arena. */
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
 
+/* What a failure says. docs/delivery.md has the same table, and a test compares the two. */
+enum meaning {
+    MEANS_REJECTED = 1, /* "Not this message." */
+    MEANS_REFUSED = 2,  /* "Not now." */
+    MEANS_DOWN = 4,     /* A gateway cannot reach the target. */
+    MEANS_TIMED_OUT = 8,
+    MEANS_IN_DOUBT = 16, /* The message may have arrived. */
+};
+bool attempt_means(const struct attempt *attempt, enum meaning meaning);
+
 /* Returns whether the target may have got the message although it has not said so: no answer came,
  * or one of a gateway that has stopped waiting for it. */
 bool attempt_may_have_arrived(const struct attempt *attempt);
