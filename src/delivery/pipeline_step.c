@@ -264,21 +264,22 @@ static uint32_t propose_new(struct pipeline *pipeline, uint32_t most, uint64_t n
     return pipeline->slots.window - before;
 }
 
-/* Retries go first. But while the target refuses, and for messages that have failed, they take
- * turns with new ones, so that they hold no good one back. */
+/* Retries go first. They take turns with new messages while the target refuses, and if they may hang
+ * again, so that they hold no good one back. */
 static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                             struct pipeline_effects *effects)
 {
     const struct prefetch_queue *due = &pipeline->retries.due;
-    bool takes_turns = due->count > 0 && (prefetch_queue_at(due, 0)->failed ||
-                                          pipeline->controller.pace.wait_ms != 0);
+    const struct prefetched *first = due->count > 0 ? prefetch_queue_at(due, 0) : NULL;
+    bool takes_turns = first != NULL &&
+                       ((first->failed && first->doubt) || pipeline->controller.pace.wait_ms != 0);
     bool new_first = takes_turns && pipeline->new_first;
     if (most > 0 && !pipeline->feed.grant_waits)
         pipeline->new_first = takes_turns && !new_first;
     if (new_first)
         most -= propose_new(pipeline, most, now_ms, effects);
     most -= pipeline_propose_due(pipeline, most, now_ms, effects);
-    if (!new_first)
+    if (!new_first && (takes_turns || due->count == 0))
         propose_new(pipeline, most, now_ms, effects);
 }
 
@@ -312,6 +313,14 @@ static void hold(struct pipeline *pipeline, uint64_t until_ms, uint64_t now_ms,
     wake_at(effects, pipeline->expiry.sweep_ms, now_ms);
 }
 
+/* Returns how many due retries to read. They are read before there is room, because a backlog would
+ * take all of that first. */
+static uint32_t due_wanted(struct pipeline *pipeline, uint64_t now_ms)
+{
+    uint32_t ahead = pipeline_in_outage(pipeline) ? 0 : pipeline_window_now(pipeline, now_ms);
+    return ahead != 0 ? ahead : room(pipeline, now_ms);
+}
+
 static void open_messages(struct pipeline *pipeline, uint64_t now_ms,
                           struct pipeline_effects *effects)
 {
@@ -322,7 +331,7 @@ static void open_messages(struct pipeline *pipeline, uint64_t now_ms,
         propose_in_turn(pipeline, most, now_ms, effects);
     else if (most > 0)
         outage_probe(pipeline, now_ms, effects);
-    pipeline_read(pipeline, room(pipeline, now_ms), now_ms, effects);
+    pipeline_read(pipeline, due_wanted(pipeline, now_ms), now_ms, effects);
     wake_at(effects, pipeline->retries.first_due_ms, now_ms);
     wake_at(effects, pipeline->key_wait_until_ms, now_ms);
 }
