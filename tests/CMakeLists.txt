@@ -32,6 +32,8 @@ set_source_files_properties(${naive_sources} PROPERTIES
 
 unit_tests(base base PkgConfig::JANSSON)
 unit_tests(model model)
+target_compile_definitions(model_test_meanings PRIVATE
+    POSTOFFICE_PAGE="${CMAKE_SOURCE_DIR}/docs/delivery.md")
 unit_tests(storage storage)
 set(simulation TIMEOUT 300 LABELS simulation)
 # A rule off at a time, as in the simulation: nothing for a sanitizer.

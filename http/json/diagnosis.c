@@ -58,7 +58,9 @@ static enum cause bottleneck(const struct publisher_view *view,
         return CAUSE_RATE_LIMIT;
     if (options->ordering == ORDERING_STRICT)
         return CAUSE_ORDERED;
-    if (activity->in_flight >= options->max_in_flight)
+    /* At any moment some places wait for a commit. Rate times latency is the mean in flight. */
+    if (activity->in_flight >= options->max_in_flight ||
+        activity->rate_per_second * activity->latency_ms >= 750.0 * options->max_in_flight)
         return CAUSE_SLOW;
     return options->ordering == ORDERING_KEY && activity->in_flight <= options->max_in_flight / 2
                ? CAUSE_ORDERED
@@ -305,8 +307,10 @@ static void describe_late(struct diagnosis *diagnosis, const struct publisher_vi
                "publisher show", "");
     } else if (diagnosis->cause == CAUSE_SLOW) {
         print(diagnosis->text, "All requests that max_in_flight allows wait for the target.");
-        advise(diagnosis, view, "Raise max_in_flight, or make the target answer faster.",
-               "publisher change", " --max-in-flight N");
+        advise(
+            diagnosis, view,
+            "Raise max_in_flight: the publisher uses more requests only while they deliver more.",
+            "publisher change", " --max-in-flight N");
     } else if (diagnosis->cause == CAUSE_ORDERED) {
         print(diagnosis->text,
               "The publisher keeps the order, so each message waits for the one before it%s.",

@@ -80,14 +80,26 @@ void breaker_succeeded(struct breaker *breaker, const struct breaker_options *op
     }
 }
 
+/* Probes keep the intervals of retries where connection checks find the target sooner, and where
+ * each of them may leave a message ambiguous. */
 static void plan_probe(struct breaker *breaker, const struct breaker_options *options,
                        uint64_t random, uint64_t now_ms)
 {
-    breaker->circuit.step++;
-    breaker->circuit.next_probe_ms =
-        now_ms + backoff_ms(options->retry_seconds, options->retry_seconds_max,
-                            breaker->circuit.step, random);
+    struct circuit *circuit = &breaker->circuit;
+    bool is_rare = attempt_was_unreachable(&circuit->error) ||
+                   (options->at_most_once && attempt_may_have_arrived(&circuit->error));
+    uint64_t wait_ms = backoff_ms(is_rare ? options->retry_seconds : 1, options->retry_seconds_max,
+                                  ++circuit->step, random);
+    uint64_t lasted_ms = now_ms > circuit->since_ms ? now_ms - circuit->since_ms : 0;
+    if (!is_rare && wait_ms > lasted_ms + BREAKER_FIRST_PROBE_MS)
+        wait_ms = lasted_ms + BREAKER_FIRST_PROBE_MS;
+    circuit->next_probe_ms = now_ms + wait_ms;
     breaker->changed = true;
+}
+
+void breaker_count(struct breaker *breaker)
+{
+    breaker->circuit.failures++;
 }
 
 void breaker_failed(struct breaker *breaker, const struct breaker_options *options,

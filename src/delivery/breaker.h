@@ -10,8 +10,8 @@
  *
  * Failures: five in a row of those that the controller (controller.h) takes for the target's.
  *
- * OPEN: one message at a time is sent as a probe, with the same backoff as the retries of a
- * message. It begins anew when the target takes connections again.
+ * OPEN: one message at a time is sent as a probe, after 1, 2, 4 seconds and so on: no wait is longer
+ * than the outage so far. That begins anew when the target takes connections again.
  * RAMPING: the window of requests in flight begins at one and grows by one with every success, so
  * that it doubles every round trip and a target that comes back is not flooded.
  *
@@ -24,7 +24,7 @@
 #include "base/bounds.h"
 #include "storage/model/model.h"
 
-enum { BREAKER_FAILURES = 5 };
+enum { BREAKER_FAILURES = 5, BREAKER_FIRST_PROBE_MS = 1000 };
 
 struct breaker {
     struct circuit circuit; /* Its error's response points to `text`. */
@@ -37,6 +37,7 @@ struct breaker_options {
     uint32_t retry_seconds;
     uint32_t retry_seconds_max;
     uint32_t max_in_flight;
+    bool at_most_once;
 };
 
 /* Continues with the state from the log, which is copied. */
@@ -56,6 +57,8 @@ static inline bool breaker_is_open(const struct breaker *breaker)
 
 void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
                        uint64_t now_ms);
+/* Counts a failure that must not open the circuit yet. */
+void breaker_count(struct breaker *breaker);
 /* `probe`: the request was sent while the circuit was open. `random` is for jitter. */
 void breaker_failed(struct breaker *breaker, const struct breaker_options *options,
                     const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms);

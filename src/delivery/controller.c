@@ -4,16 +4,16 @@
 #include "storage/model/command.h"
 
 enum {
-    CREDIT_FIRST = 4,
-    CREDIT_MAX = 16,
-    /* A 503 costs one success. A 429 is meant as it is said: only a rare one is overlooked. */
-    CREDIT_OF_429 = 16,
-    /* A message that has been a suspect so often is to blame for its refusals. */
+    /* A message that has been a suspect so often slows no other down, ... */
+    HOLDS_ALONE = 2,
+    /* ... and then it is to blame for its refusals. */
     HOLDS_OF_429 = 8,
     HOLDS_OF_503 = 5,
     /* A 503 is "between successes" for so long: more than a limit for each minute needs. */
     PATIENCE_MS_MAX = 75 * 1000,
     PATIENCE_MS_PER_RETRY_SECOND = 2500,
+    /* So many failures in a row open the circuit although a success may be under way. */
+    FAILURES_MAX = 32,
     LINK_BYTES_FIRST = 16 * 1024,
     LINK_BYTES_MIN = 1024,
 };
@@ -40,16 +40,15 @@ static struct breaker_options breaker_options_of(const struct publisher_options 
 {
     return (struct breaker_options){.retry_seconds = options->retry_seconds,
                                     .retry_seconds_max = options->retry_seconds_max,
-                                    .max_in_flight = controller_window_max(options)};
+                                    .max_in_flight = controller_window_max(options),
+                                    .at_most_once = options->guarantee == AT_MOST_ONCE};
 }
 
-static struct pace_limits pace_limits_of(const struct publisher_options *options)
+static struct window_limits window_limits_of(const struct publisher_options *options)
 {
-    uint64_t wait_ms = (uint64_t)options->retry_seconds * 1000u;
-    return (struct pace_limits){.window = controller_window_max(options),
-                                .window_step = controller_request_max(options),
-                                .wait_ms_max = wait_ms < THROTTLE_MS_MAX ? (uint32_t)wait_ms
-                                                                         : THROTTLE_MS_MAX};
+    return (struct window_limits){.most = controller_window_max(options),
+                                  .request = controller_request_max(options),
+                                  .timeout_ms = options->timeout_seconds * 1000u};
 }
 
 uint32_t controller_window(const struct controller *controller,
@@ -57,8 +56,15 @@ uint32_t controller_window(const struct controller *controller,
 {
     struct breaker_options limits = breaker_options_of(options);
     uint32_t window = breaker_window(&controller->breaker, &limits, now_ms);
-    uint32_t paced = controller->pace.window;
-    return paced != 0 && paced < window ? paced : window;
+    uint32_t found = window_size(&controller->window, window_limits_of(options));
+    return found < window ? found : window;
+}
+
+bool controller_throttles(const struct controller *controller,
+                          const struct publisher_options *options)
+{
+    return !pace_is_free(&controller->pace) ||
+           window_is_limited(&controller->window, window_limits_of(options));
 }
 
 size_t controller_request_bytes(const struct controller *controller,
@@ -96,8 +102,6 @@ struct sample {
     const struct publisher_options *options;
     const struct controller_message *message;
     const struct target_result *result;
-    struct pace_request request;
-    uint32_t hold_ms; /* Retry-After. */
     uint64_t now_ms;
 };
 
@@ -125,18 +129,40 @@ static bool says_slower(const struct controller *controller, const struct sample
 {
     const struct controller_message *message = sample->message;
     const struct attempt *attempt = sample->result->attempt;
-    bool is_suspect = message->failed_before || is_refused_alone(controller, sample);
-    if (attempt->status == 429)
-        return !is_suspect || message->holds < HOLDS_OF_429;
+    bool is_suspect = is_refused_alone(controller, sample);
+    /* While others are refused too, a message may just have bad luck. */
+    uint32_t holds =
+        pace_is_calm(&controller->pace, sample->now_ms) ? message->holds : message->holds / 3;
+    bool is_refusal = attempt_means(attempt, MEANS_REFUSED);
+    if (is_refusal && !attempt_means(attempt, MEANS_DOWN))
+        return !is_suspect || holds < HOLDS_OF_429;
     if (breaker_is_open(&controller->breaker))
         return false;
     /* Refusals are quick: the successes that they are between may still be in flight. */
-    if (attempt->status == 503)
-        return (!is_suspect || message->holds < HOLDS_OF_503) &&
+    if (is_refusal)
+        return (!is_suspect || holds < HOLDS_OF_503) &&
                (has_lately_succeeded(controller, sample) ||
-                (message->others > 0 && !message->failed_before));
-    return attempt->class == ATTEMPT_TIMEOUT && !message->failed_before &&
-           controller->success_ms > message->sent_ms;
+                (message->request.others > 0 && !message->failed_before));
+    return attempt_means(attempt, MEANS_TIMED_OUT) && !message->failed_before &&
+           controller->success_ms > message->request.sent_ms;
+}
+
+/* A message is a suspect once it is refused again while others arrive, or while no other is refused.
+ * Retry-After is taken at its word for longer. */
+static void note_suspect(struct controller *controller, const struct sample *sample)
+{
+    const struct controller_message *message = sample->message;
+    controller->suspects = controller->waits_alone = false;
+    if (!attempt_means(sample->result->attempt, MEANS_REFUSED))
+        return;
+    bool is_only = controller->refused_position == message->position;
+    controller->refused_position = message->position;
+    if (sample->options->ordering != ORDERING_STRICT)
+        controller->waits_alone =
+            message->holds >= HOLDS_OF_503 ||
+            (is_only && (sample->message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
+    controller->suspects =
+        message->holds > 0 || controller->waits_alone || is_refused_alone(controller, sample);
 }
 
 /* ---- Reactions ---- */
@@ -150,53 +176,41 @@ static void note_life(struct controller *controller, const struct sample *sample
 
 static void succeed(struct controller *controller, const struct sample *sample)
 {
-    struct pace *pace = &controller->pace;
-    uint32_t timeout_ms = sample->options->timeout_seconds * 1000u;
+    struct window_limits limits = window_limits_of(sample->options);
     note_life(controller, sample);
     controller->success_ms = sample->now_ms;
     if (sample->result->follows && sample->message->ordered)
         return; /* The pace has counted one request. */
     /* Uploads that share a thin line starve each other, and send much twice. */
-    if (sample->result->sending_ms > timeout_ms / 4 && sample->message->others > 0) {
-        pace_overloaded(pace, &sample->request, sample->now_ms);
-    } else if (pace_is_free(pace)) {
-        controller->credit += controller->credit < CREDIT_MAX;
-    } else {
-        struct pace_limits limits = pace_limits_of(sample->options);
-        pace_succeeded(pace, &limits, &sample->request, sample->now_ms);
-    }
-    if (pace->hold_ms == 0 && pace_has_collapsed(pace)) {
-        pace_restart(pace, 0);
-        controller->credit = CREDIT_FIRST;
-    }
+    if (sample->result->sending_ms > limits.timeout_ms / 4 && sample->message->request.others > 0)
+        window_halve(&controller->window, limits, sample->message->request.others, sample->now_ms);
+    else
+        window_succeeded(&controller->window, limits, &sample->message->request, sample->now_ms);
+    pace_succeeded(&controller->pace, &sample->message->request, sample->now_ms);
 }
 
-/* Returns whether a refusal is no reason to slow down. */
-static bool overlooks(struct controller *controller, const struct sample *sample)
+static void refuse(struct controller *controller, const struct sample *sample)
 {
-    uint32_t cost = sample->result->attempt->status == 429 ? CREDIT_OF_429 : 1;
-    if (sample->hold_ms != 0)
-        return false;
-    if (is_refused_alone(controller, sample))
-        return true;
-    if (controller->credit < cost || !has_lately_succeeded(controller, sample))
-        return false;
-    controller->credit -= cost;
-    return true;
-}
-
-static void slow_down(struct controller *controller, const struct sample *sample)
-{
-    const struct attempt *attempt = sample->result->attempt;
-    struct pace_limits limits = pace_limits_of(sample->options);
-    if (attempt->status == 429)
+    if (!attempt_means(sample->result->attempt, MEANS_DOWN))
         note_life(controller, sample);
-    if (attempt->class == ATTEMPT_TIMEOUT) {
-        pace_overloaded(&controller->pace, &sample->request, sample->now_ms);
-    } else if (!overlooks(controller, sample)) {
-        controller->credit = 0;
-        pace_refused(&controller->pace, &limits, &sample->request, sample->hold_ms, sample->now_ms);
-    }
+    struct pace *pace = &controller->pace;
+    /* Only evenly spaced requests tell a pool from a limit of the rate. */
+    double rate = pace->rate < 4 * pace->held ? pace->held : 0;
+    if (controller->waits_alone ||
+        window_refused(&controller->window, window_limits_of(sample->options),
+                       &sample->message->request, rate, sample->now_ms))
+        pace_overlook(pace, &sample->message->request);
+    else
+        pace_refused(pace, &sample->message->request, sample->now_ms);
+}
+
+/* Failures are often quicker than successes, and then only seem to come in a row. */
+static bool success_may_come(const struct controller *controller, const struct sample *sample)
+{
+    return sample->message->request.others > 0 && sample->result->attempt->status != 0 &&
+           !breaker_is_open(&controller->breaker) &&
+           controller->breaker.circuit.failures < FAILURES_MAX &&
+           has_lately_succeeded(controller, sample);
 }
 
 /* Judges a failure that may be the target's or the message's. */
@@ -209,22 +223,23 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
     struct breaker_options limits = breaker_options_of(sample->options);
     /* Pub/Sub says so if a message is to blame. And there a few requests fail a whole backlog, of
      * which no message would be left to open the circuit. */
-    bool points_at_target = sample->options->type == PUBLISHER_PUBSUB ||
-                            (message->ordered && attempt_means(attempt, MEANS_DOWN));
+    bool points_at_target =
+        sample->options->type == PUBLISHER_PUBSUB || attempt_means(attempt, MEANS_DOWN);
     bool is_certain = attempt_had_no_connection(attempt) ||
                       sample->result->fault == FAULT_OF_TARGET ||
-                      (sample->hold_ms != 0 && !controller->last_succeeded) ||
+                      (sample->message->request.pause_ms != 0 && !controller->last_succeeded) ||
                       (points_at_target && breaker->circuit.failures > 0);
-    if (is_certain || points_at_target || !message->failed_before || breaker_is_open(breaker))
+    if (!is_certain && !points_at_target && message->failed_before && !breaker_is_open(breaker))
+        return VERDICT_MESSAGE;
+    if (success_may_come(controller, sample))
+        breaker_count(breaker);
+    else
         breaker_failed(breaker, &limits, attempt, message->probe, random, sample->now_ms);
-    if (attempt->class == ATTEMPT_TIMEOUT && !message->failed_before &&
-        has_lately_succeeded(controller, sample))
-        pace_overloaded(&controller->pace, &sample->request, sample->now_ms);
-    if (breaker_is_open(breaker) && attempt->class != ATTEMPT_TIMEOUT)
-        pace_restart(&controller->pace, 0);
-    else if (controller->pace.wait_ms != 0 && !has_lately_succeeded(controller, sample))
-        pace_restart(&controller->pace, 1); /* Waiting has not helped. */
-    return is_certain || breaker_is_open(breaker) ? VERDICT_GONE : VERDICT_MESSAGE;
+    if (breaker_is_open(breaker) || !has_lately_succeeded(controller, sample))
+        pace_forget(&controller->pace); /* Waiting has not helped. */
+    return is_certain || breaker_is_open(breaker) || breaker->circuit.failures >= BREAKER_FAILURES
+               ? VERDICT_GONE
+               : VERDICT_MESSAGE;
 }
 
 static enum verdict judge(struct controller *controller, const struct sample *sample,
@@ -240,11 +255,16 @@ static enum verdict judge(struct controller *controller, const struct sample *sa
             note_life(controller, sample);
         return VERDICT_MESSAGE;
     }
+    bool is_refusal = attempt_means(result->attempt, MEANS_REFUSED);
+    if (attempt_means(result->attempt, MEANS_TIMED_OUT))
+        window_timed_out(&controller->window, window_limits_of(sample->options),
+                         &sample->message->request, sample->now_ms);
     if (result->fault == FAULT_UNKNOWN && says_slower(controller, sample)) {
-        slow_down(controller, sample);
+        if (is_refusal)
+            refuse(controller, sample);
         return VERDICT_SLOWER;
     }
-    if (result->fault == FAULT_UNKNOWN && result->attempt->status == 429)
+    if (result->fault == FAULT_UNKNOWN && is_refusal && !attempt_means(result->attempt, MEANS_DOWN))
         return VERDICT_MESSAGE;
     return fail(controller, sample, random);
 }
@@ -257,19 +277,10 @@ enum verdict controller_judge(struct controller *controller,
     if (result->follows && controller->verdict != VERDICT_DELIVERED)
         return controller->verdict;
     const struct sample sample = {
-        .options = options,
-        .message = message,
-        .result = result,
-        .request = {.sent_ms = message->sent_ms,
-                    .round = message->round,
-                    .others = message->others,
-                    .is_slow = result->attempt->duration_ms > options->timeout_seconds * 500u},
-        .hold_ms = result->hold_until_ms > now_ms ? (uint32_t)(result->hold_until_ms - now_ms) : 0,
-        .now_ms = now_ms};
+        .options = options, .message = message, .result = result, .now_ms = now_ms};
     if (controller->success_ms > now_ms) /* The clock was set back. */
         controller->success_ms = now_ms;
-    controller->suspects = attempt_means(result->attempt, MEANS_REFUSED) &&
-                           (message->holds > 0 || is_refused_alone(controller, &sample));
+    note_suspect(controller, &sample);
     controller->verdict = judge(controller, &sample, random);
     controller->last_succeeded = controller->verdict == VERDICT_DELIVERED;
     return controller->verdict;
@@ -280,7 +291,7 @@ enum verdict controller_judge(struct controller *controller,
 void controller_init(struct controller *controller, const struct circuit *circuit,
                      uint64_t success_ms)
 {
-    *controller = (struct controller){.success_ms = success_ms, .credit = CREDIT_FIRST};
+    *controller = (struct controller){.success_ms = success_ms};
     breaker_init(&controller->breaker, circuit);
 }
 
@@ -289,11 +300,16 @@ void controller_release(struct controller *controller)
     breaker_release(&controller->breaker);
 }
 
+void controller_forget_limits(struct controller *controller)
+{
+    pace_forget(&controller->pace);
+    controller->window = (struct window){0};
+}
+
 void controller_reset(struct controller *controller, uint64_t now_ms)
 {
     breaker_close(&controller->breaker, now_ms);
-    pace_restart(&controller->pace, 0);
+    controller_forget_limits(controller);
     controller->success_ms = 0;
     controller->request_bytes = 0;
-    controller->credit = CREDIT_FIRST;
 }

@@ -2,14 +2,12 @@
  * without I/O.
  *
  *   "I am gone"      no connection; five failures of messages that had not failed before, with no
- *                    success between them; 502 to 504 for a message that others wait behind;
- *                    failures of Pub/Sub in a row. The circuit opens (breaker.h).
- *   "slower"         429; 503 and time-outs between successes. The pace is searched (pace.h).
+ *                    success between them; failures of a gateway or of Pub/Sub in a row. The circuit
+ *                    opens (breaker.h).
+ *   "slower"         429; 503 and time-outs between successes. The target gets fewer requests at
+ *                    once (window.h) or in a second (pace.h), if that helps.
  *   "not this one"   400, 413, 422; any other failure while the circuit stays closed. Only this
  *                    uses up attempts, and it holds no other message back.
- *
- * Some targets refuse a part of all requests however few they get, as when one of their machines is
- * down. So refusals slow nothing down while the successes between them outweigh them.
  *
  * Times are wall-clock milliseconds. Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_CONTROLLER_H
@@ -18,6 +16,7 @@
 #include "breaker.h"
 #include "pace.h"
 #include "target.h"
+#include "window.h"
 
 enum verdict {
     VERDICT_DELIVERED,
@@ -29,20 +28,21 @@ enum verdict {
 struct controller {
     struct breaker breaker;
     struct pace pace;
+    struct window window;
     uint64_t success_ms;  /* Of the last one; 0: none. */
     bool last_succeeded;  /* The last result. */
-    uint32_t credit;      /* Successes that refusals have not used up. */
     enum verdict verdict; /* Of the last request, ... */
     /* ... and whether it was refused again although the target has taken others since. */
     bool suspects;
-    size_t request_bytes; /* What the line of a link is found to take; 0: not known. */
+    bool waits_alone;          /* Its refusal and Retry-After hold no other message. */
+    uint64_t refused_position; /* Of the last message that was refused. */
+    size_t request_bytes;      /* What the line of a link is found to take; 0: not known. */
 };
 
 /* A message whose request has ended. */
 struct controller_message {
-    uint64_t sent_ms;
-    uint32_t round;     /* What pace_sent() returned. */
-    uint32_t others;    /* Messages of other requests in flight. */
+    uint64_t position;
+    struct paced_request request;
     bool probe;         /* It was sent while the circuit was open. */
     bool ordered;       /* Others wait behind it. */
     bool failed_before; /* At the target, other than by a refusal. */
@@ -56,6 +56,11 @@ void controller_init(struct controller *controller, const struct circuit *circui
 void controller_release(struct controller *controller);
 /* Forgets everything: the publisher has a new target. */
 void controller_reset(struct controller *controller, uint64_t now_ms);
+/* Forgets what has slowed the publisher down. */
+void controller_forget_limits(struct controller *controller);
+/* Returns whether the target gets less than the options allow, because it takes no more. */
+bool controller_throttles(const struct controller *controller,
+                          const struct publisher_options *options);
 
 /* Returns whether the target takes many messages in a request, and how many. */
 bool controller_sends_batches(const struct publisher_options *options);

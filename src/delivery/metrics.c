@@ -1,6 +1,6 @@
 #include "metrics.h"
 
-enum { WINDOW_MS = 5000 };
+enum { WINDOW_MS = 5000, MINUTE_MS = 60000 };
 
 const uint32_t metrics_bounds_ms[METRICS_BUCKETS] = {1,   2,   5,    10,   25,    50,    100,
                                                      250, 500, 1000, 2500, 10000, 60000, 600000};
@@ -38,4 +38,40 @@ double delivery_rate_per_second(const struct delivery_rate *rate, uint64_t now_m
     double count =
         passed_ms < WINDOW_MS ? rate->count_before * share + rate->count : rate->count * share;
     return count * 1000 / WINDOW_MS;
+}
+
+/* A clock that was set back makes these differences large, too. */
+static void turn_minute(struct throttled_rate *rate, uint64_t now_ms)
+{
+    uint64_t passed_ms = now_ms - rate->minute_ms;
+    if (passed_ms < MINUTE_MS)
+        return;
+    bool is_next = passed_ms < 2 * MINUTE_MS;
+    rate->began_ms = is_next ? rate->minute_ms : now_ms;
+    rate->minute_ms = is_next ? rate->minute_ms + MINUTE_MS : now_ms;
+    rate->count = is_next ? rate->minute_count : 0;
+    rate->minute_count = 0;
+}
+
+void throttled_rate_note(struct throttled_rate *rate, uint64_t now_ms)
+{
+    if (now_ms - rate->slowed_ms > 5 * MINUTE_MS)
+        *rate = (struct throttled_rate){.began_ms = now_ms, .minute_ms = now_ms};
+    rate->slowed_ms = now_ms;
+    turn_minute(rate, now_ms);
+}
+
+void throttled_rate_add(struct throttled_rate *rate, uint64_t now_ms)
+{
+    turn_minute(rate, now_ms);
+    rate->count++;
+    rate->minute_count++;
+}
+
+double throttled_rate_per_second(const struct throttled_rate *rate, uint64_t now_ms)
+{
+    struct throttled_rate current = *rate;
+    turn_minute(&current, now_ms);
+    uint64_t passed_ms = now_ms - current.began_ms;
+    return 1000.0 * current.count / (double)(passed_ms < 1000 ? 1000 : passed_ms);
 }

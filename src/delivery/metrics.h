@@ -39,4 +39,19 @@ struct delivery_rate {
 void delivery_rate_add(struct delivery_rate *rate, uint64_t now_ms);
 double delivery_rate_per_second(const struct delivery_rate *rate, uint64_t now_ms);
 
+/* Deliveries over the last minute or two, but not from before the target began to say "slower".
+ * Zero-initialised: none. */
+struct throttled_rate {
+    uint64_t slowed_ms; /* When it last said so. */
+    uint64_t began_ms;
+    uint64_t minute_ms; /* When the current minute began. */
+    uint32_t count;     /* Since began_ms. */
+    uint32_t minute_count;
+};
+
+/* Notes that the target has said "slower". */
+void throttled_rate_note(struct throttled_rate *rate, uint64_t now_ms);
+void throttled_rate_add(struct throttled_rate *rate, uint64_t now_ms);
+double throttled_rate_per_second(const struct throttled_rate *rate, uint64_t now_ms);
+
 #endif

@@ -3,279 +3,265 @@
 #include <math.h>
 
 enum {
-    FIRST_WAIT_MS = 20,
-    /* Longer waits grow by a quarter only: the end of a fixed window should not be overslept. */
-    DOUBLED_WAIT_MS = 1000,
+    FIRST_RATE = 50,
+    WAIT_MS_MAX = 8000,
     CATCH_UP_MS = 4, /* A request that is so late does not delay the next one. */
-
-    STEP_SUCCESSES = 4,
-    DOUBLING_MS = 100,       /* Of a step while the rate doubles; with Retry-After, ... */
-    DOUBLING_MS_MAX = 1000,  /* ... up to this, ... */
-    DOUBLING_SUCCESSES = 32, /* ... or until so many have arrived. */
-    HOLD_MS_MAX = 60 * 1000, /* A longer Retry-After makes no step longer. */
-    CREEP_HOLDS = 4,         /* A creeping step lasts for so many Retry-Afters. */
-    CREEP_RAISES = 12,       /* Then the limit has probably risen, and the steps grow. */
-
-    WINDOW_SUCCESSES = 32, /* Before the first raise; each further one needs half. */
-    WINDOW_HOLDS = 30,
-    /* A pool of workers refuses a larger window sooner. */
-    WINDOW_PROOF = 8,
-    CROWD = 4, /* Fewer requests are not what makes one slow. */
-    COLLAPSE = 4,
+    STEP_MS = 1000,
+    LEVEL_HELD = 18,    /* A step adds a 64th, ... */
+    LEVEL_DOUBLES = 24, /* ... or as much again. */
+    /* So many successes outweigh a refusal, and make a run that says something. */
+    MANY = 16,
+    MISSES_MAX = 8,
+    REST_MS = 60 * 1000,
 };
 
-static const double CLOSE = 1.1; /* Rates within this factor are not bisected. */
-static const double LOW_SHARE = 0.91;
-static const double CREEP = 0.005;
+static const double NEAR = 1.1; /* Rates within this factor are the same. */
+static const double BACK_OFF = 0.95;
+static const double FAR = 8;
 
-static uint64_t since(uint64_t then_ms, uint64_t now_ms)
+/* A run that has ended. */
+struct run {
+    uint32_t taken;
+    double ms;
+};
+
+static double growth(uint32_t level)
 {
-    return now_ms > then_ms ? now_ms - then_ms : 0;
+    return 1 + ldexp(1, level < LEVEL_DOUBLES ? (int)level - LEVEL_DOUBLES : 0);
 }
 
-static void begin_step(struct pace *pace, uint64_t now_ms)
+void pace_forget(struct pace *pace)
 {
-    pace->step_ms = now_ms;
-    pace->sent = 0;
+    *pace = (struct pace){.sent = pace->sent, .first = pace->sent, .reacted = pace->sent};
+}
+
+static void step(struct pace *pace, uint64_t at_ms)
+{
+    pace->rate = fmin(pace->rate * growth(pace->level++), PACE_RATE_MAX);
+    pace->step_ms = at_ms;
     pace->successes = 0;
-    pace->full_successes = 0;
-}
-
-void pace_restart(struct pace *pace, uint32_t window)
-{
-    *pace = (struct pace){.window = window, .round = pace->round + 1};
+    if (pace->level != LEVEL_HELD)
+        return;
+    pace->held = pace->rate / growth(LEVEL_HELD);
+    pace->misses =
+        pace->sent - pace->first >= MANY ? pace->misses / 3 : (uint32_t)fdim(pace->misses, 2);
+    pace->rest_ms = 0;
 }
 
 /* ---- Sending ---- */
 
 double pace_rate(const struct pace *pace)
 {
-    if (pace->wait_ms == 0)
-        return pace->rate;
-    return pace->rate == 0 ? 1000.0 / pace->wait_ms : fmin(pace->rate, 1000.0 / pace->wait_ms);
+    if (pace_is_free(pace))
+        return 0;
+    return pace->wait_ms != 0 ? 1000.0 / pace->wait_ms : pace->rate;
 }
 
 uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms)
 {
     double left_ms = pace->next_ms - (double)now_ms;
-    /* More than one interval is left only if the clock was set back. */
-    if (left_ms <= 0 || pace_rate(pace) == 0 || left_ms > 1000 / pace_rate(pace) + 1000)
-        return now_ms;
-    return now_ms + (uint64_t)ceil(left_ms);
+    /* More than the longest wait is left only if the clock was set back. */
+    return left_ms <= 0 || left_ms > WAIT_MS_MAX + 1 ? now_ms : now_ms + (uint64_t)ceil(left_ms);
 }
 
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms)
 {
-    double rate = pace_rate(pace);
-    if (rate != 0) {
-        double now = (double)now_ms;
-        double due_ms = fmin(pace->next_ms, now);
-        pace->next_ms = (pace->wait_ms != 0 ? now : fmax(due_ms, now - CATCH_UP_MS)) + 1000 / rate;
-        pace->sent++;
+    /* The clock was set back, or the numbers will soon be too far apart to compare. */
+    if (now_ms < pace->run_ms || pace->sent - pace->reacted > INT32_MAX / 2)
+        pace_forget(pace);
+    while (pace->rate != 0 && pace->wait_ms == 0 && now_ms >= pace->step_ms + STEP_MS) {
+        step(pace, pace->step_ms + STEP_MS);
+        if (pace->rate == PACE_RATE_MAX && now_ms > pace->run_ms + REST_MS)
+            pace_forget(pace);
     }
-    return pace->round;
+    if (!pace_is_free(pace)) {
+        double late_ms = pace->sent == pace->reacted ? 0 : fdim((double)now_ms, pace->next_ms);
+        pace->next_ms = (double)now_ms - fmin(late_ms, CATCH_UP_MS) + 1000 / pace_rate(pace);
+    }
+    return pace->sent++;
 }
 
-void pace_skip_wait(struct pace *pace)
+/* ---- The rate of the next run ---- */
+
+static void double_from_the_start(struct pace *pace, double least)
 {
-    pace->next_ms = 0;
+    pace->rate = FIRST_RATE;
+    pace->level = LEVEL_DOUBLES;
+    pace->least = pace->held = least;
 }
 
-/* ---- The window ---- */
-
-static void lower_window(struct pace *pace, uint32_t window, uint64_t now_ms)
+/* A rest shows what the target takes without a pace. If it was a whole one, that rate is tried, and
+ * soon given up. */
+static void end_free_run(struct pace *pace, struct run run, uint32_t pause_ms, uint64_t now_ms)
 {
-    if (pace->window == 0 || window < pace->window)
-        pace->window = window;
-    pace->raises = 0;
-    pace->has_held = false;
-    begin_step(pace, now_ms);
-}
-
-static void raise_window(struct pace *pace, const struct pace_limits *limits,
-                         const struct pace_request *request, uint64_t now_ms)
-{
-    bool is_known = pace->window + limits->window_step < pace->window_high;
-    uint32_t needed = request->is_slow               ? 2 * WINDOW_SUCCESSES
-                      : is_known || pace->raises > 2 ? STEP_SUCCESSES
-                                                     : (uint32_t)WINDOW_SUCCESSES >> pace->raises;
-    uint64_t lasts_ms = pace->raises == 0 && !is_known ? (uint64_t)pace->hold_ms * WINDOW_HOLDS : 0;
-    pace->successes++;
-    pace->full_successes += request->others + 1 >= pace->window;
-    if (pace->successes < needed ||
-        since(pace->step_ms, now_ms) < (lasts_ms < HOLD_MS_MAX ? lasts_ms : HOLD_MS_MAX))
+    bool rests = now_ms < pace->rest_ms;
+    pace->burst = run.taken;
+    if (!rests && now_ms < pace->rest_ms + REST_MS) {
+        pace->rate = pace->least = pace->held = 1000.0 * run.taken / run.ms;
+        pace->misses = MISSES_MAX - 3;
         return;
-    pace->window += limits->window_step;
-    pace->raises += !is_known;
-    pace->has_held = true;
-    begin_step(pace, now_ms);
-    if (pace->window >= limits->window)
-        pace->window = 0;
+    }
+    double_from_the_start(
+        pace, rests && run.ms > pause_ms ? 1000.0 * run.taken / (run.ms + pause_ms) : 0);
+    pace->rest_ms = 0;
 }
 
-void pace_overloaded(struct pace *pace, const struct pace_request *request, uint64_t now_ms)
+/* Counts the run's misses, and lowers a bound that it has disproved. Returns false if the limit has
+ * fallen so far that the search must begin anew. */
+static bool judge_run(struct pace *pace, struct run run)
 {
-    bool was_full = pace->window != 0 && request->others + 1 >= pace->window;
-    if (request->round != pace->round || (request->others + 1 < CROWD && !was_full))
+    if (pace->level >= LEVEL_HELD) {
+        pace->misses += run.taken < MANY && run.ms < LEVEL_HELD * STEP_MS;
+        return true;
+    }
+    /* Several refusals in a row are more like a limit than like chance. */
+    bool has_waited = 1000.0 * (run.taken + 3) < pace->rate * (run.ms - pace->pause_ms);
+    bool was_guess = pace->rate > pace->held * growth(LEVEL_HELD + 1);
+    bool has_fallen =
+        !was_guess && pace->rest_ms == 0 && FAR * 1000 * (run.taken + 1) < pace->least * run.ms;
+    bool is_again = pace->misses >= 2;
+    pace->misses += has_fallen || has_waited || pace->rate * BACK_OFF > NEAR * pace->held ? 1 : 2;
+    if (!was_guess) {
+        pace->least *= has_waited && pace->pause_ms == 0 ? pow(BACK_OFF, 4) : BACK_OFF;
+        pace->held = is_again ? pace->least : BACK_OFF * pace->held;
+    }
+    return !has_fallen;
+}
+
+static void raise_bounds(struct pace *pace, struct run run)
+{
+    double proven = 1000.0 * (run.taken - 1) / run.ms;
+    pace->least = fmin(fmax(pace->least, proven), pace->rate);
+    pace->burst = run.taken < pace->burst ? run.taken : pace->burst;
+    if (pace->pause_ms != 0) /* During the pause, the target has saved up one burst at most. */
+        proven = fmax(proven, 1000.0 * fdim(run.taken, pace->burst + 1) /
+                                  (fdim(run.ms, pace->pause_ms) + 1));
+    else if (run.ms > 2 * LEVEL_HELD * STEP_MS) /* Only a quota has carried the level rate. */
+        pace->held = pace->least;
+    pace->held = fmin(fmax(pace->held, proven), 0.99 * pace->rate);
+}
+
+/* Returns a rate that the target may take although it is not proven: that of the step before the
+ * refusal, less what saved tokens may have carried. `held`: before this run. */
+static double guess(const struct pace *pace, struct run run, double held)
+{
+    if (pace->level <= LEVEL_HELD + 1)
+        return 0;
+    double rate = pace->rate / growth(pace->level - 1);
+    if (pace->rate < 4) /* That step had too few requests to count. */
+        rate /= growth(pace->level - 2);
+    if (pace->pause_ms == 0)
+        return fmin(rate, NEAR * pace->held);
+    rate = fmax(rate - pace->burst + 1, rate > NEAR * held ? NEAR * held : 0);
+    return fmin(rate, pace->held * (run.ms < LEVEL_HELD * STEP_MS ? FAR : NEAR));
+}
+
+static void end_run(struct pace *pace, struct run run)
+{
+    double held = pace->held;
+    if (!judge_run(pace, run)) {
+        double_from_the_start(pace, 0);
         return;
-    pace->round++;
-    pace->window_high = 0;
-    lower_window(pace, request->others / 2 + 1, now_ms);
-}
-
-/* ---- The rate ---- */
-
-static void set_rate(struct pace *pace, double rate, uint64_t now_ms)
-{
+    }
+    raise_bounds(pace, run);
+    double rate = fmax(pace->held, guess(pace, run, held));
+    /* While each run finds much more than the last, no rate is worth holding. */
+    bool searches = pace->level > LEVEL_HELD + 3 && rate > NEAR * held * growth(LEVEL_HELD);
+    /* A short run proves little. Too high a rate costs one refusal; too low a one, a whole run. */
+    if (run.ms < LEVEL_HELD * STEP_MS)
+        rate = fmax(rate, fmin(pow(BACK_OFF, 4) * pace->rate, 1000.0 * (run.taken + 1) / run.ms));
+    if (held == 0 && run.taken < MANY && pace->pause_ms != 0)
+        rate = fmax(rate, fmin(pace->rate, FIRST_RATE) / FAR);
     pace->rate = rate;
-    pace->next_ms = fmin(pace->next_ms, (double)now_ms + 1000 / rate);
-    begin_step(pace, now_ms);
-}
-
-static void begin_wait(struct pace *pace, uint64_t now_ms)
-{
-    pace->window = 0;
-    pace->refused_ms = now_ms;
-    if (pace->rate == 0) {
-        pace->wait_ms = FIRST_WAIT_MS;
-        return;
-    }
-    if (pace->rate <= pace->low * CLOSE) /* The rate that held may do so no longer. */
-        pace->low = pace->has_held ? pace->rate * LOW_SHARE : 0;
-    if (pace->raises > CREEP_RAISES) /* Saved tokens may have carried the last steps. */
-        pace->low = 0;
-    pace->high = pace->rate;
-    pace->wait_ms = (uint32_t)ceil(1000 / pace->rate / 2);
-}
-
-static void wait_more(struct pace *pace)
-{
-    pace->wait_ms += pace->wait_ms < DOUBLED_WAIT_MS ? pace->wait_ms : pace->wait_ms / 4;
-}
-
-/* Lowers the bounds after a long wait, unless it is the first after a rate that held: the target may
- * just have been away. */
-static void judge_wait(struct pace *pace, double taken, uint64_t now_ms)
-{
-    double waited = pace_rate(pace);
-    pace->long_waits = waited * 2 < pace->rate ? pace->long_waits + 1 : 0;
-    if (pace->long_waits == 0 || (pace->long_waits == 1 && pace->has_held))
-        return;
-    pace->high = fmin(pace->high, fmax(2 * waited, taken * CLOSE * CLOSE));
-    if (pace->has_held)
-        pace->hold_ms = (uint32_t)fmax(pace->hold_ms, (double)since(pace->refused_ms, now_ms));
-}
-
-/* What the target took between two refusals is a rate that holds. The first wait tells nothing. */
-static void end_wait(struct pace *pace, uint64_t sent_ms, uint64_t now_ms)
-{
-    double taken = 1000.0 * pace->taken / (double)(since(pace->taken_since_ms, sent_ms) + 1);
-    double rate = 1000.0 / FIRST_WAIT_MS;
-    if (pace->rate != 0) {
-        pace->first = pace->first == 0 ? taken : pace->first;
-        judge_wait(pace, taken, now_ms);
-        pace->low = fmin(fmax(pace->low, taken), pace->high * LOW_SHARE);
-        rate = sqrt(pace->low * pace->high);
-    }
-    pace->round++;
-    pace->wait_ms = 0;
-    pace->raises = 0;
-    pace->has_held = false;
-    pace->taken = 0;
-    pace->taken_since_ms = sent_ms;
-    pace->next_ms = (double)sent_ms + 1000 / rate;
-    set_rate(pace, rate, now_ms);
-}
-
-static bool is_searching(const struct pace *pace)
-{
-    return pace->high > pace->rate * CLOSE;
-}
-
-static uint64_t step_lasts_ms(const struct pace *pace)
-{
-    uint64_t hold_ms = pace->hold_ms < HOLD_MS_MAX ? pace->hold_ms : HOLD_MS_MAX;
-    if (pace->high != 0)
-        return is_searching(pace) ? hold_ms : hold_ms * CREEP_HOLDS;
-    if (hold_ms < DOUBLING_MS || pace->successes >= DOUBLING_SUCCESSES)
-        return DOUBLING_MS;
-    return hold_ms < DOUBLING_MS_MAX ? hold_ms : DOUBLING_MS_MAX;
-}
-
-static double next_rate(struct pace *pace)
-{
-    if (pace->high == 0)
-        return pace->rate * 2;
-    if (is_searching(pace))
-        return sqrt(pace->rate * pace->high);
-    double growth = CREEP;
-    for (uint32_t i = CREEP_RAISES; i < pace->raises; i++)
-        growth *= 1.5;
-    if (growth > 0.5)
-        pace->high = 0;
-    return pace->rate * (1 + growth);
-}
-
-static void raise_rate(struct pace *pace, uint64_t now_ms)
-{
-    uint64_t lasted_ms = since(pace->step_ms, now_ms);
-    if (++pace->successes < STEP_SUCCESSES || lasted_ms < step_lasts_ms(pace))
-        return;
-    bool is_unused = 1000.0 * pace->sent < pace->rate * (double)lasted_ms / 4;
-    if (pace->high == 0 && is_unused) {
-        pace_restart(pace, 0);
-        return;
-    }
-    pace->raises += !is_searching(pace) && pace->high != 0;
-    pace->has_held = true;
-    pace->low = pace->rate;
-    set_rate(pace, next_rate(pace), now_ms);
-}
-
-bool pace_has_collapsed(const struct pace *pace)
-{
-    return pace->rate < pace->first / COLLAPSE;
+    pace->level = searches ? LEVEL_HELD : 0;
 }
 
 /* ---- Results ---- */
 
-void pace_succeeded(struct pace *pace, const struct pace_limits *limits,
-                    const struct pace_request *request, uint64_t now_ms)
+/* What was sent before the last reaction is no reason for another. */
+static bool is_news(const struct pace *pace, const struct paced_request *request)
 {
-    if (now_ms < pace->step_ms) /* The clock was set back. */
-        pace->step_ms = pace->taken_since_ms = now_ms;
-    if (now_ms < pace->refused_ms)
-        pace->refused_ms = 0;
-    if (pace->wait_ms != 0 && request->sent_ms > pace->refused_ms)
-        end_wait(pace, request->sent_ms, now_ms);
-    pace->taken++;
-    if (pace->wait_ms != 0 || request->sent_ms < pace->step_ms)
-        return;
-    if (pace->window != 0)
-        raise_window(pace, limits, request, now_ms);
-    else if (pace->rate != 0)
-        raise_rate(pace, now_ms);
+    return (int32_t)(request->number - pace->reacted) >= 0;
 }
 
-void pace_refused(struct pace *pace, const struct pace_limits *limits,
-                  const struct pace_request *request, uint32_t hold_ms, uint64_t now_ms)
+void pace_overlook(struct pace *pace, const struct paced_request *request)
 {
-    bool is_proven = pace->has_held && pace->full_successes >= WINDOW_PROOF;
-    pace->hold_ms = hold_ms;
-    if (pace_rate(pace) == 0 && request->others > 0 && !is_proven) {
-        if (pace->has_held || pace->window == 0)
-            pace->window_high = pace->window == 0 ? request->others + 1 : pace->window;
-        lower_window(pace, request->others, now_ms);
+    pace->first += pace->rate == 0 || is_news(pace, request);
+}
+
+void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
+{
+    if (pace->rate == 0) {
+        uint32_t credit = now_ms < pace->rest_ms ? MANY : 1;
+        pace->debt -= pace->debt < credit ? pace->debt : credit;
+        pace->wait_ms /= 2;
         return;
     }
-    if (pace_rate(pace) != 0 && request->round != pace->round)
+    if (!is_news(pace, request)) {
+        pace->first -= request->sent_ms > pace->run_ms && pace->wait_ms == 0;
         return;
-    pace->round++;
-    if (pace->wait_ms == 0)
-        begin_wait(pace, now_ms);
-    else
-        wait_more(pace);
-    if (pace->wait_ms > limits->wait_ms_max)
-        pace->wait_ms = limits->wait_ms_max;
-    pace->next_ms = (double)(now_ms + pace->wait_ms);
+    }
+    pace->wait_ms = 0;
+    pace->next_ms = fmin(pace->next_ms, (double)now_ms + 1000 / pace->rate);
+    pace->successes++;
+    /* Where a refusal costs a pause, only the clock ends a level rate. */
+    if ((pace->pause_ms != 0 && pace->level < LEVEL_DOUBLES) || pace->rate == PACE_RATE_MAX)
+        return;
+    if (pace->successes >= 3 + request->others + (pace->pause_ms != 0 ? 2.0 * pace->burst : 0))
+        step(pace, now_ms);
+}
+
+/* Returns whether a pace without a rate goes on without one. */
+static bool tolerates(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
+{
+    pace->debt += MANY;
+    if (now_ms >= pace->rest_ms)
+        return request->pause_ms == 0 && pace->debt < 3 * MANY;
+    if (pace->debt <= (MANY + request->others) * MANY)
+        return true;
+    /* Most answers are refusals, so the target is not left to itself even in a rest. */
+    pace->debt -= MANY;
+    pace->reacted = pace->sent;
+    pace->wait_ms = (uint32_t)fmin(1.25 * pace->wait_ms + CATCH_UP_MS, WAIT_MS_MAX);
+    return request->pause_ms == 0;
+}
+
+/* A search costs some pauses, so longer ones make it rarer. */
+static void rest(struct pace *pace, uint64_t now_ms)
+{
+    double rests = fmin(1 + pace->pause_ms / 1000.0, 5);
+    pace_forget(pace);
+    pace->run_ms = now_ms;
+    pace->rest_ms = now_ms + (uint64_t)(rests * REST_MS);
+}
+
+void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
+{
+    if (!is_news(pace, request) || (pace->rate == 0 && tolerates(pace, request, now_ms))) {
+        pace_overlook(pace, request);
+        return;
+    }
+    int32_t taken = (int32_t)(request->number - pace->first);
+    struct run run = {.taken = taken > 0 ? (uint32_t)taken : 1,
+                      .ms = fdim((double)request->sent_ms, (double)pace->run_ms) + 1};
+    if (pace->rate != 0 && taken <= 0) {
+        pace->wait_ms =
+            (uint32_t)fmin(fmax(2 * pace->wait_ms, ceil(1000 / pace->rate)), WAIT_MS_MAX);
+    } else {
+        if (pace->rate == 0)
+            end_free_run(pace, run, request->pause_ms, now_ms);
+        else
+            end_run(pace, run);
+        pace->rate = fmin(fmax(pace->rate, 1000.0 / WAIT_MS_MAX), BACK_OFF * PACE_RATE_MAX);
+        pace->wait_ms = 0;
+        pace->run_ms = request->sent_ms;
+    }
+    uint64_t last_sent_ms = request->number + 1 == pace->sent ? request->sent_ms : now_ms;
+    pace->next_ms = (double)last_sent_ms + 1000 / pace_rate(pace);
+    pace->first = pace->reacted = pace->sent;
+    pace->successes = 0;
+    pace->pause_ms = request->pause_ms;
+    pace->step_ms = now_ms + pace->pause_ms;
+    if (pace->misses >= MISSES_MAX)
+        rest(pace, now_ms);
 }

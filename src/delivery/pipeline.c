@@ -256,7 +256,7 @@ void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms)
     pipeline->backoff_until_ms = 0;
     pipeline->throttle.changed |= pipeline->throttle.until_ms > now_ms;
     pipeline->throttle.until_ms = 0;
-    pace_skip_wait(&pipeline->controller.pace);
+    controller_forget_limits(&pipeline->controller);
     pipeline_replan(pipeline, now_ms);
 }
 
@@ -386,7 +386,9 @@ static bool begin_request(struct pipeline *pipeline, uint64_t now_ms)
     /* The next step settles a message that is lost. */
     if (slot == NULL || slot->shared->message.lost || !bucket_take(&pipeline->bucket, now_ms))
         return false;
-    slot->round = pace_sent(&pipeline->controller.pace, now_ms);
+    slot->ahead = sending;
+    slot->filled = 2 * pipeline->slots.window > window;
+    slot->number = pace_sent(&pipeline->controller.pace, now_ms);
     slot->request_count = sequence_request(pipeline, slot, window - sending);
     pipeline->request.next = slot;
     pipeline->request.rest = slot->request_count;
@@ -408,7 +410,9 @@ static void send_next(struct pipeline *pipeline, uint64_t now_ms, struct deliver
     pipeline->metrics->doubtful += slot->doubt;
     if (--pipeline->request.rest > 0) {
         pipeline->request.next = slots_after(slots, slot);
-        pipeline->request.next->round = slot->round;
+        pipeline->request.next->ahead = slot->ahead;
+        pipeline->request.next->number = slot->number;
+        pipeline->request.next->filled = slot->filled;
         pipeline->request.next->request_count = slot->request_count;
     }
     *ret_send = (struct delivery_send){.publisher_id = pipeline->id,
@@ -508,14 +512,12 @@ static bool has_waiting(const struct pipeline *pipeline, uint64_t now_ms)
 static void add_limits(const struct pipeline *pipeline, uint64_t now_ms,
                        struct pipeline_statistics *statistics)
 {
-    const struct pace *pace = &pipeline->controller.pace;
-    statistics->limited_until_ms = pipeline_limited_until_ms(pipeline, now_ms);
-    if (pace_is_free(pace))
-        return;
-    /* A wait after a refusal is brief, and says little about the rate. */
-    statistics->paced_per_second = pace->rate != 0 ? pace->rate : pace_rate(pace);
-    if (statistics->paced_per_second == 0)
-        statistics->paced_per_second = statistics->rate_per_second;
+    struct bucket bucket = pipeline->bucket;
+    if (controller_throttles(&pipeline->controller, &pipeline->options))
+        statistics->paced_per_second = throttled_rate_per_second(&pipeline->throttled, now_ms);
+    /* A target that takes nothing has no rate: it fails. */
+    if (statistics->paced_per_second > 0 || bucket_next_ms(&bucket, now_ms) > now_ms)
+        statistics->limited_until_ms = pipeline_limited_until_ms(pipeline, now_ms);
     if (statistics->limited_until_ms == 0 && statistics->paced_per_second > 0)
         statistics->limited_until_ms = now_ms + 1;
 }

@@ -173,7 +173,7 @@ void pipeline_update(struct pipeline *pipeline, const struct publisher_options *
  * not sent are taken back; requests in flight may end. */
 void pipeline_pause(struct pipeline *pipeline, bool paused);
 /* Ends all waits, because a user knows better or the clock was set far back: the next probe of an
- * outage, retries and the end of Retry-After are due now. */
+ * outage, retries and the end of Retry-After are due now, and the pace is forgotten. */
 void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms);
 /* A user retried, discarded or replayed messages of this publisher. Their state in memory may be
  * wrong. */
@@ -245,7 +245,7 @@ struct pipeline_statistics {
     struct circuit circuit;      /* Borrowed, like metrics, until the next call. */
     uint64_t throttled_until_ms; /* By Retry-After; 0: not. */
     uint64_t limited_until_ms;   /* By the rate limit or the pace; 0: not. */
-    double paced_per_second; /* What the target is found to take, if that holds messages back. */
+    double paced_per_second;     /* What the target has lately taken, if it takes no more. */
     const struct delivery_metrics *metrics;
 };
 struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, uint64_t now_ms);

@@ -170,6 +170,7 @@ struct pipeline {
     } throttle;
     struct {
         uint64_t probed_ms;    /* When the last probe failed; 0: not known. */
+        bool probed_retry;     /* Its message had failed before. */
         uint32_t early_probes; /* Those that did not wait for the backoff. */
         uint64_t check_ms;     /* Of the next connection check; 0: none is planned. */
         enum { CHECK_NONE, CHECK_DUE, CHECK_SENT, CHECK_CONNECTED } check;
@@ -191,6 +192,7 @@ struct pipeline {
 
     struct delivery_metrics *metrics; /* Allocated with the first slot. */
     struct delivery_rate rate;
+    struct throttled_rate throttled;
     uint64_t random;
     uint32_t batch; /* Of the next command. */
 
@@ -327,7 +329,8 @@ uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms);
 /* Opens the message that is the probe. */
 void outage_probe(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
 /* Notes a result, which may have opened or closed the circuit. */
-void outage_note(struct pipeline *pipeline, bool was_open, uint64_t now_ms);
+void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_open,
+                 uint64_t now_ms);
 /* Fills in the connection check that is due. */
 void outage_send_check(struct pipeline *pipeline, struct delivery_send *ret_send);
 void outage_check_ended(struct pipeline *pipeline, const struct target_result *result,

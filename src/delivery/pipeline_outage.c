@@ -21,24 +21,18 @@ static const struct attempt *cause_of(const struct pipeline *pipeline)
     return &pipeline->controller.breaker.circuit.error;
 }
 
-static bool is_unreachable(const struct attempt *attempt)
-{
-    return attempt->class == ATTEMPT_CONNECT || attempt->class == ATTEMPT_DNS;
-}
-
-void outage_note(struct pipeline *pipeline, bool was_open, uint64_t now_ms)
+void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_open, uint64_t now_ms)
 {
     bool is_open = pipeline_in_outage(pipeline);
     if (is_open) {
         pipeline->outage.probed_ms = now_ms;
+        pipeline->outage.probed_retry = slot->failed;
         pipeline->outage.check_ms = 0;
     }
     if (is_open && !was_open) {
         pipeline->metrics->circuits++;
         pipeline->outage.early_probes = 0;
     }
-    if (was_open && !is_open) /* Messages were planned for probes that have come sooner. */
-        pipeline_replan(pipeline, now_ms);
 }
 
 /* ---- Probes ---- */
@@ -49,14 +43,17 @@ static bool prefers_new(const struct pipeline *pipeline)
     return !attempt_had_no_connection(cause_of(pipeline));
 }
 
-/* A new message waits for seconds_retry at most. Under AT_MOST_ONCE that could cost it. */
+/* A new message waits for seconds_retry at most, and only for a moment if the last probe had failed
+ * before. Under AT_MOST_ONCE that could cost it. */
 static void plan_early_probe(struct pipeline *pipeline, uint64_t now_ms)
 {
     const struct publisher_options *options = &pipeline->options;
     struct breaker *breaker = &pipeline->controller.breaker;
     if (pipeline->outage.probed_ms == 0 || pipeline->outage.probed_ms > now_ms)
         pipeline->outage.probed_ms = now_ms;
-    uint64_t at_ms = pipeline->outage.probed_ms + backoff_ms_max(options->retry_seconds);
+    uint64_t at_ms = pipeline->outage.probed_ms + (pipeline->outage.probed_retry
+                                                       ? BREAKER_FIRST_PROBE_MS
+                                                       : backoff_ms_max(options->retry_seconds));
     if (!prefers_new(pipeline) || options->ordering == ORDERING_STRICT ||
         pipeline->feed.next > pipeline->feed.last_position ||
         pipeline->outage.early_probes >= EARLY_PROBES_MAX || pipeline->throttle.until_ms > at_ms ||
@@ -121,7 +118,8 @@ uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms)
         return 0;
     plan_early_probe(pipeline, now_ms);
     bool waits = breaker_wake_ms(&pipeline->controller.breaker, now_ms) != 0;
-    return waits && is_unreachable(cause_of(pipeline)) && pipeline->outage.check == CHECK_NONE
+    return waits && attempt_was_unreachable(cause_of(pipeline)) &&
+                   pipeline->outage.check == CHECK_NONE
                ? plan_check(pipeline, now_ms)
                : 0;
 }
@@ -139,9 +137,9 @@ void outage_check_ended(struct pipeline *pipeline, const struct target_result *r
                         uint64_t now_ms)
 {
     bool is_news = result->end == TARGET_NOT_SENT ? pipeline->outage.check == CHECK_CONNECTED
-                                                  : !is_unreachable(result->attempt);
+                                                  : !attempt_was_unreachable(result->attempt);
     pipeline->outage.check = CHECK_NONE;
     pipeline->outage.check_ms = 0;
     if (is_news && pipeline_in_outage(pipeline))
-        pipeline_replan(pipeline, now_ms);
+        breaker_probe_by(&pipeline->controller.breaker, now_ms);
 }

@@ -14,7 +14,8 @@
  *                                   held back: retried later; uses no attempt
  *
  * Of ordered messages that share a request only the first uses an attempt, and waits for a backoff.
- * Retry-After also holds the whole publisher, and 410 pauses it. The result of a request to a
+ * Retry-After also holds the whole publisher, unless the message waits alone, and 410 pauses it.
+ * The result of a request to a
  * replaced target counts only for the message, which is then retried at once. */
 #include "pipeline_internal.h"
 
@@ -50,6 +51,7 @@ static void delivered(struct pipeline *pipeline, const struct slot *slot, struct
     if (slot->replay_id == 0)
         histogram_add(&pipeline->metrics->end_to_end, now_ms > since_ms ? now_ms - since_ms : 0);
     delivery_rate_add(&pipeline->rate, now_ms);
+    throttled_rate_add(&pipeline->throttled, now_ms);
 }
 
 static void hold_publisher(struct pipeline *pipeline, uint64_t until_ms)
@@ -61,13 +63,34 @@ static void hold_publisher(struct pipeline *pipeline, uint64_t until_ms)
     breaker_held(&pipeline->controller.breaker, until_ms);
 }
 
+/* Returns how many messages were sent before a refused one, and are still in flight. */
+static uint32_t count_older(const struct pipeline *pipeline, const struct slot *slot,
+                            const struct target_result *result)
+{
+    const struct slot *other;
+    uint32_t count = 0;
+    if (result->follows || !attempt_means(result->attempt, MEANS_REFUSED))
+        return 0;
+    for (uint32_t at = 0; (other = slots_next(&pipeline->slots, SLOT_SENDING, &at)) != NULL;)
+        count += (int32_t)(other->number - slot->number) < 0;
+    return count;
+}
+
 static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
                           const struct target_result *result, uint64_t now_ms)
 {
-    const struct controller_message message = {.sent_ms = slot->dispatched_ms,
-                                               .round = slot->round,
-                                               .others = pipeline->slots.by_state[SLOT_SENDING] -
-                                                         1 - result->rest,
+    const struct paced_request request = {
+        .number = slot->number,
+        .sent_ms = slot->dispatched_ms,
+        .ahead = slot->ahead,
+        .others = pipeline->slots.by_state[SLOT_SENDING] - 1 - result->rest,
+        .older = count_older(pipeline, slot, result),
+        .is_full = slot->filled,
+        .duration_ms = result->attempt->duration_ms,
+        .pause_ms =
+            result->hold_until_ms > now_ms ? (uint32_t)(result->hold_until_ms - now_ms) : 0};
+    const struct controller_message message = {.position = slot->position,
+                                               .request = request,
                                                .probe = slot->probe,
                                                .ordered = slot->ordered,
                                                .failed_before = slot->failed,
@@ -76,8 +99,10 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
     bool was_open = pipeline_in_outage(pipeline);
     enum verdict verdict = controller_judge(&pipeline->controller, &pipeline->options, &message,
                                             result, random_next(&pipeline->random), now_ms);
-    outage_note(pipeline, was_open, now_ms);
-    if (result->hold_until_ms > now_ms)
+    outage_note(pipeline, slot, was_open, now_ms);
+    if (verdict == VERDICT_SLOWER)
+        throttled_rate_note(&pipeline->throttled, now_ms);
+    if (result->hold_until_ms > now_ms && !pipeline->controller.waits_alone)
         hold_publisher(pipeline, result->hold_until_ms);
     if (verdict != VERDICT_DELIVERED && result->attempt->status == 410 &&
         result->fault != FAULT_OF_MESSAGE && pipeline->run == PIPELINE_RUNNING)
@@ -86,23 +111,28 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
 }
 
 /* Returns how long a message waits for its next attempt. */
-static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enum verdict verdict,
-                         uint64_t now_ms)
+static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enum verdict verdict)
 {
     const struct controller *controller = &pipeline->controller;
     const struct attempt *attempt = &slot->outcome.attempt;
     uint32_t seconds_max = pipeline->options.retry_seconds_max;
-    uint64_t held_ms = breaker_wake_ms(&controller->breaker, now_ms);
-    if (held_ms < pipeline->throttle.until_ms && attempt_means(attempt, MEANS_REFUSED))
-        held_ms = pipeline->throttle.until_ms;
-    if (verdict != VERDICT_MESSAGE && held_ms > now_ms)
-        return held_ms - now_ms;
+    uint32_t failures = controller->breaker.circuit.failures;
+    /* The circuit holds it, and may close at any time. */
+    if (verdict == VERDICT_GONE && pipeline_in_outage(pipeline))
+        return BREAKER_FIRST_PROBE_MS / 2;
+    /* The next failures will show whether this is an outage. */
+    if (verdict == VERDICT_GONE && !slot->failed && !attempt_had_no_connection(attempt))
+        return backoff_ms(1, pipeline->options.retry_seconds,
+                          failures < BREAKER_FAILURES ? failures : 1,
+                          random_next(&pipeline->random));
     if (verdict == VERDICT_SLOWER && attempt_means(attempt, MEANS_REFUSED)) {
         if (!controller->suspects && (slot->tried_ms == 0 || !pace_is_free(&controller->pace)))
             return 0; /* The pace decides. */
         uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS << (slot->holds < 20 ? slot->holds : 20);
         uint64_t most_ms = (uint64_t)pipeline->options.retry_seconds * 1000u;
-        return doubled_ms < most_ms ? doubled_ms : most_ms;
+        uint64_t wait_ms = doubled_ms < most_ms ? doubled_ms : most_ms;
+        /* Whole seconds would meet the end of a quota each time. */
+        return wait_ms - random_next(&pipeline->random) % (wait_ms / 4 + 1);
     }
     if (attempt_had_no_connection(attempt) && seconds_max > RECONNECT_SECONDS_MAX)
         seconds_max = RECONNECT_SECONDS_MAX;
@@ -111,19 +141,25 @@ static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enu
                       random_next(&pipeline->random));
 }
 
-/* Returns when to retry: after the delay, or when the message expires. */
+/* Returns when to retry: after the delay and Retry-After, or when the message expires. */
 static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, enum verdict verdict,
-                         uint64_t now_ms)
+                         uint64_t hold_until_ms, uint64_t now_ms)
 {
-    uint64_t next_ms = now_ms + delay_ms(pipeline, slot, verdict, now_ms);
+    uint64_t next_ms = now_ms + delay_ms(pipeline, slot, verdict);
+    /* If it went first after each pause, it might begin the next one before any other is sent. */
+    if (hold_until_ms != 0 && slot->tried_ms != 0)
+        hold_until_ms += REFUSED_AGAIN_MS;
+    next_ms = next_ms < hold_until_ms ? hold_until_ms : next_ms;
     uint64_t latest_ms = expires_ms(pipeline, slot);
     return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
-/* `at_once`: the failure says nothing about the target that the message goes to next. */
+/* Without a result, the failure says nothing about the target that the message goes to next. */
 static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict verdict,
-                   enum target_fault fault, bool at_once, uint64_t now_ms)
+                   const struct target_result *result, uint64_t now_ms)
 {
+    bool at_once = result == NULL;
+    enum target_fault fault = at_once ? FAULT_UNKNOWN : result->fault;
     struct outcome *outcome = &slot->outcome;
     const struct attempt *attempt = &outcome->attempt;
     if (pipeline->options.guarantee == AT_MOST_ONCE && attempt_may_have_arrived(attempt)) {
@@ -136,7 +172,8 @@ static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict ve
         outcome->uncounted = true;
         return;
     }
-    outcome->next_attempt_ms = at_once ? now_ms : retry_ms(pipeline, slot, verdict, now_ms);
+    outcome->next_attempt_ms =
+        at_once ? now_ms : retry_ms(pipeline, slot, verdict, result->hold_until_ms, now_ms);
     outcome->uncounted = verdict != VERDICT_MESSAGE;
     outcome->held = !at_once && pipeline->controller.suspects;
     bool last = budget_used(attempt->number, slot->budget_from) >= pipeline->options.max_attempts ||
@@ -156,8 +193,7 @@ static void decide(struct pipeline *pipeline, struct slot *slot, const struct ta
     if (outcome->attempt.class == ATTEMPT_OK)
         delivered(pipeline, slot, outcome, now_ms);
     else
-        failed(pipeline, slot, verdict, is_judged ? result->fault : FAULT_UNKNOWN, !is_judged,
-               now_ms);
+        failed(pipeline, slot, verdict, is_judged ? result : NULL, now_ms);
     pipeline->metrics->dead += outcome->state == DELIVERY_DEAD;
     pipeline->metrics->ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);

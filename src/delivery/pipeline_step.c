@@ -28,7 +28,7 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     const uint32_t *by_state = pipeline->slots.by_state;
     uint32_t most = pipeline_window_now(pipeline, now_ms);
     /* One more stands ready, so that no worker of the target waits for a commit. */
-    if (pace->window != 0 && most == pace->window && most < pipeline_window(pipeline))
+    if (most == pipeline->controller.window.size && most < pipeline_window(pipeline))
         most++;
     uint32_t used = pipeline->slots.window;
     uint32_t left = used < most ? most - used : 0;

@@ -43,7 +43,9 @@ struct slot {
     bool withdrawn; /* SETTLING without an outcome. */
     uint32_t options_version; /* Of the options that it is sent with, ... */
     uint64_t dispatched_ms;   /* ... at this time, ... */
-    uint32_t round;           /* ... in this round of the pace. */
+    uint32_t number;          /* ... as this request of the pace, ... */
+    uint32_t ahead;           /* ... while so many messages were in flight, ... */
+    bool filled;              /* ... and most of the window was open. */
     uint32_t batch;           /* Of the command in flight. */
     /* Its sequence (pipeline_sequence.c). */
     uint32_t before; /* Neighbours, as an index plus one; 0: none. */

@@ -77,10 +77,15 @@ bool attempt_may_have_arrived(const struct attempt *attempt)
     return attempt_means(attempt, MEANS_IN_DOUBT);
 }
 
+bool attempt_was_unreachable(const struct attempt *attempt)
+{
+    return attempt->class == ATTEMPT_CONNECT || attempt->class == ATTEMPT_DNS;
+}
+
 bool attempt_had_no_connection(const struct attempt *attempt)
 {
-    return attempt->class == ATTEMPT_CONNECT || attempt->class == ATTEMPT_DNS ||
-           attempt->class == ATTEMPT_TLS || attempt->class == ATTEMPT_POLICY;
+    return attempt_was_unreachable(attempt) || attempt->class == ATTEMPT_TLS ||
+           attempt->class == ATTEMPT_POLICY;
 }
 
 static void cut(struct slice *bytes, size_t length)

@@ -31,6 +31,8 @@ bool attempt_means(const struct attempt *attempt, enum meaning meaning);
 bool attempt_may_have_arrived(const struct attempt *attempt);
 /* Returns whether it failed before the first byte of the request. */
 bool attempt_had_no_connection(const struct attempt *attempt);
+/* Returns whether it found no address, or nothing that takes a connection there. */
+bool attempt_was_unreachable(const struct attempt *attempt);
 
 struct attempt_history {
     struct attempt attempts[ATTEMPTS_KEPT]; /* Oldest first. */

@@ -172,13 +172,14 @@ def test_endless_500_is_an_outage_and_kills_no_batch(node, google, ordering):
     assert sorted(google.payloads()) == list(range(50))
 
 
-def test_the_quota_slows_down(node, google):
+def test_a_used_up_quota_is_named_and_costs_no_attempt(node, google):
     google.refusal = lambda _request: error(429, "RESOURCE_EXHAUSTED", "Quota exceeded")
-    one = publisher(node)
-    node.publish(1)
-    wait_until(
-        lambda: node.publisher_state(one["id"])["state"] == "throttled", "it is throttled"
-    )
+    one = publisher(node, max_attempts=1)["id"]
+    message = node.publish(1)["id"]
+    wait_until(lambda: len(google.requests) >= 4, "it is tried again")
+    assert node.publisher_state(one)["diagnosis"]["text"] == "The target answers 429."
+    google.refusal = lambda _request: None
+    node.wait_state(message, "delivered")
 
 
 def test_targets(node):

@@ -90,7 +90,10 @@ void oracle_held(struct node *node, const struct delivery_send *send, uint64_t s
     struct requests *wire = wire_of(node, send);
     const struct ledger_publisher *publisher = &node->world->ledger->publishers[send->publisher_id];
     bool moved = ledger_options(publisher, sent_index)->target != wire->options_version->target;
-    if (!moved && send->epoch == node->epoch && until_ms > wire->held_until_ms)
+    /* A message that is refused again and again while others arrive waits alone. */
+    bool alone =
+        ledger_delivery(node->world->ledger, send->publisher_id, send->shared->position).holds >= 2;
+    if (!moved && !alone && send->epoch == node->epoch && until_ms > wire->held_until_ms)
         wire->held_until_ms = until_ms;
     node->world->result->totals.held++;
 }

@@ -95,6 +95,34 @@ static void test_probes_are_spaced(void **state)
     breaker_release(&breaker);
 }
 
+static void test_a_target_that_answers_is_probed_after_one_two_and_four_seconds(void **state)
+{
+    struct breaker breaker = closed();
+    uint64_t now_ms = 5000;
+    (void)state;
+    for (int i = 0; i < 5; i++)
+        fail_with(&breaker, ATTEMPT_HTTP_5XX, false, now_ms);
+    for (uint64_t wait_ms = 1000; wait_ms <= 32000; wait_ms *= 2) {
+        assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, wait_ms * 9 / 10, wait_ms);
+        now_ms = breaker_wake_ms(&breaker, now_ms);
+        fail_with(&breaker, ATTEMPT_HTTP_5XX, true, now_ms);
+    }
+    breaker_release(&breaker);
+}
+
+static void test_probes_that_may_cost_a_message_are_not_hurried(void **state)
+{
+    const struct attempt in_doubt = {.class = ATTEMPT_HTTP_5XX, .status = 502};
+    struct breaker_options careful = options;
+    struct breaker breaker = closed();
+    (void)state;
+    careful.at_most_once = true;
+    for (int i = 0; i < 5; i++)
+        breaker_failed(&breaker, &careful, &in_doubt, false, 500, 1000);
+    assert_in_range(breaker_wake_ms(&breaker, 1000), 10000, 12000);
+    breaker_release(&breaker);
+}
+
 /* Who tries again and again does not make it wait longer. */
 static void test_a_probe_that_a_user_asks_for_does_not_count(void **state)
 {
@@ -151,7 +179,7 @@ static void test_the_first_connection_resets_the_backoff(void **state)
     for (int i = 0; i < 5; i++)
         fail_with(&breaker, ATTEMPT_CONNECT, true, 20000);
     fail_with(&breaker, ATTEMPT_HTTP_5XX, true, 100000);
-    assert_in_range(breaker.circuit.next_probe_ms, 100000 + 9000, 100000 + 11000);
+    assert_in_range(breaker.circuit.next_probe_ms, 100000 + 900, 100000 + 1100);
     breaker_release(&breaker);
 }
 
@@ -248,6 +276,8 @@ int main(void)
         cmocka_unit_test(test_five_failures_open_the_circuit),
         cmocka_unit_test(test_a_success_ends_the_row_of_failures),
         cmocka_unit_test(test_probes_are_spaced),
+        cmocka_unit_test(test_a_target_that_answers_is_probed_after_one_two_and_four_seconds),
+        cmocka_unit_test(test_probes_that_may_cost_a_message_are_not_hurried),
         cmocka_unit_test(test_a_probe_that_a_user_asks_for_does_not_count),
         cmocka_unit_test(test_the_window_grows_after_an_outage),
         cmocka_unit_test(test_a_success_resets_the_backoff),

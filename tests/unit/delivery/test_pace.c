@@ -1,9 +1,9 @@
-/* The controller alone, before receivers with limits and an endless backlog: how much of what they
+/* A publisher before receivers with limits and an endless backlog: how much of what they
  * allow it uses, and how many requests they refuse. All options are the defaults. */
-#include "timed_receiver.h"
+#include "trial.h"
 
-#include "src/delivery/controller.h"
 #include "storage/model/options.h"
+#include "tests/sim/dice.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,71 +14,24 @@
 
 enum { WINDOW = 16, SECOND_MS = 1000 };
 
-struct request {
-    struct timed_answer answer; /* at_ms 0: free. */
-    struct controller_message message;
-};
-
-struct trial {
-    struct timed_receiver receiver;
+static void begin_with(struct trial *trial, struct timed_receiver receiver, uint32_t max_in_flight)
+{
     struct publisher_options options;
-    struct controller controller;
-    struct request requests[WINDOW];
-    uint32_t in_flight;
-    uint64_t now_ms;
-    uint64_t held_until_ms;
-    uint32_t blamed; /* Verdicts other than "delivered" and "slower". */
-};
+    publisher_options_init(&options);
+    options.max_in_flight = max_in_flight;
+    options.max_attempts = 1; /* A message that is blamed is dead. */
+    trial_open(trial, &options, receiver);
+}
 
 static void begin(struct trial *trial, struct timed_receiver receiver)
 {
-    const struct circuit closed = {.state = CIRCUIT_CLOSED};
-    *trial = (struct trial){.receiver = receiver, .now_ms = 1000123};
-    trial->receiver.timeout_ms = 30 * SECOND_MS;
-    publisher_options_init(&trial->options);
-    controller_init(&trial->controller, &closed, 0);
-}
-
-static void end_request(struct trial *trial, struct request *request)
-{
-    struct target_result result = {.attempt = &request->answer.attempt};
-    if (request->answer.retry_after_ms != 0)
-        trial->held_until_ms = result.hold_until_ms =
-            trial->now_ms + request->answer.retry_after_ms;
-    request->message.others = --trial->in_flight;
-    enum verdict verdict = controller_judge(&trial->controller, &trial->options, &request->message,
-                                            &result, 1, trial->now_ms);
-    trial->blamed += verdict == VERDICT_GONE || verdict == VERDICT_MESSAGE;
-    request->answer.at_ms = 0;
-}
-
-static void send_requests(struct trial *trial)
-{
-    struct controller *controller = &trial->controller;
-    uint64_t now_ms = trial->now_ms;
-    for (struct request *request = trial->requests; request < trial->requests + WINDOW; request++) {
-        if (now_ms < trial->held_until_ms || pace_next_ms(&controller->pace, now_ms) > now_ms ||
-            trial->in_flight >= controller_window(controller, &trial->options, now_ms))
-            return;
-        if (request->answer.at_ms != 0)
-            continue;
-        request->message = (struct controller_message){
-            .sent_ms = now_ms, .round = pace_sent(&controller->pace, now_ms)};
-        request->answer = timed_receiver_take(&trial->receiver, UINT64_MAX, now_ms);
-        trial->in_flight++;
-    }
+    begin_with(trial, receiver, WINDOW);
 }
 
 static void run_for(struct trial *trial, uint32_t seconds)
 {
     trial->receiver.taken = trial->receiver.refused = trial->receiver.timed_out = 0;
-    for (uint64_t until_ms = trial->now_ms + (uint64_t)seconds * SECOND_MS;
-         trial->now_ms < until_ms; trial->now_ms++) {
-        for (uint32_t i = 0; i < WINDOW; i++)
-            if (trial->requests[i].answer.at_ms == trial->now_ms)
-                end_request(trial, &trial->requests[i]);
-        send_requests(trial);
-    }
+    (void)trial_run(trial, (uint64_t)seconds * SECOND_MS);
 }
 
 /* Returns whether it takes this share of `allowed` a second, and refuses at most a tenth. */
@@ -88,8 +41,8 @@ static bool holds(struct trial *trial, uint32_t seconds, double allowed, double 
     run_for(trial, seconds);
     double share = receiver->taken / (allowed * seconds);
     double refused = (double)(receiver->refused + receiver->timed_out) / (receiver->taken + 1);
-    bool good =
-        share >= least && (refused <= 0.1 || receiver->flaky_percent > 0) && trial->blamed == 0;
+    bool good = share >= least &&
+                (receiver->flaky_percent > 0 || (refused <= 0.1 && trial->counts.dead == 0));
     if (!good || getenv("POSTOFFICE_VERBOSE") != NULL)
         printf("%s %g a second, burst %u, window %u ms, %u workers, line %u ms, work %u ms, %u%s: "
                "share %.2f, "
@@ -97,7 +50,7 @@ static bool holds(struct trial *trial, uint32_t seconds, double allowed, double 
                good ? "good" : "BAD ", allowed, receiver->burst, receiver->window_ms,
                receiver->workers, receiver->line_ms, receiver->work_ms, receiver->refusal,
                receiver->says_retry_after ? " with Retry-After" : "", share, refused,
-               trial->blamed);
+               trial->counts.dead);
     return good;
 }
 
@@ -113,7 +66,7 @@ static int fall_short(struct timed_receiver receiver, double allowed, uint32_t s
         begin(&trial, receiver);
         run_for(&trial, settle_seconds);
         count += !holds(&trial, seconds, allowed, least);
-        controller_release(&trial.controller);
+        trial_close(&trial);
     }
     return count;
 }
@@ -155,6 +108,33 @@ static void test_a_token_bucket_far_away_is_used_up(void **state)
     assert_int_equal(count, 0);
 }
 
+/* The receivers of test_laws.c are slower, because they run for hours. */
+static void test_fast_token_buckets_from_a_seed_are_used_up(void **state)
+{
+    struct dice dice = {1};
+    int count = 0;
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        struct timed_receiver receiver = {.line_ms = (uint32_t)dice_between(&dice, 1, 20)};
+        receiver.rate = (double)dice_between(&dice, 30, 500);
+        receiver.burst = (uint32_t)dice_between(&dice, 3, 100);
+        count += fall_short(receiver, receiver.rate, 30, 90, 0.9);
+    }
+    assert_int_equal(count, 0);
+}
+
+static void test_a_target_that_is_slow_under_any_load_keeps_its_window(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin_with(&trial,
+               (struct timed_receiver){.line_ms = 10000, .work_ms = 10000, .hang_percent = 3}, 64);
+    run_for(&trial, 600);
+    run_for(&trial, 3600);
+    assert_in_range(trial.receiver.taken, 0.9 * 0.95 * 64 * 3600 / 20, 64 * 3600 / 20);
+    trial_close(&trial);
+}
+
 static void test_a_fixed_window_is_used_up(void **state)
 {
     const struct timed_receiver second = {.line_ms = 5, .window_ms = 1000, .window_requests = 20};
@@ -194,9 +174,8 @@ static void test_a_long_queue_stops_timing_out(void **state)
     begin(&trial,
           (struct timed_receiver){.line_ms = 1, .work_ms = 6000, .workers = 2, .queue = 40});
     run_for(&trial, 600);
-    trial.blamed = 0; /* At first it looks like an outage. */
     assert_true(holds(&trial, 3000, 2000.0 / 6000, 0.9));
-    controller_release(&trial.controller);
+    trial_close(&trial);
 }
 
 /* One of its machines is down. Sending less would not help. */
@@ -209,9 +188,8 @@ static void test_refusals_that_ignore_the_rate_do_not_stop_it(void **state)
         begin(&trial,
               (struct timed_receiver){.line_ms = 20, .refusal = 503, .flaky_percent = percents[i]});
         run_for(&trial, 10);
-        trial.blamed = 0;
         assert_true(holds(&trial, 300, WINDOW * 50 * (100 - percents[i]) / 100.0, 0.8));
-        controller_release(&trial.controller);
+        trial_close(&trial);
     }
 }
 
@@ -230,9 +208,37 @@ static void test_it_follows_a_limit_that_changes(void **state)
         run_for(&trial, 60);
         assert_true(holds(&trial, 120, 5, 0.9));
         trial.receiver.rate = 0;
-        run_for(&trial, 120);
-        assert_true(pace_is_free(&trial.controller.pace));
-        controller_release(&trial.controller);
+        run_for(&trial, 31);
+        assert_true(holds(&trial, 5, WINDOW * 100, 0.99));
+        trial_close(&trial);
+    }
+}
+
+static void test_a_high_max_in_flight_is_used_where_it_delivers_more(void **state)
+{
+    (void)state;
+    for (uint32_t work_ms = 100; work_ms <= 10000; work_ms *= 10) {
+        struct trial trial;
+        begin_with(&trial, (struct timed_receiver){.line_ms = 1, .work_ms = work_ms}, 1024);
+        run_for(&trial, work_ms / 50);
+        assert_true(holds(&trial, work_ms / 50, 1024000.0 / work_ms, 0.9));
+        trial_close(&trial);
+    }
+}
+
+static void test_a_high_max_in_flight_drives_no_single_worker_into_time_outs(void **state)
+{
+    (void)state;
+    for (uint32_t work_ms = 20; work_ms <= 1500; work_ms += work_ms / 2) {
+        struct trial trial;
+        begin_with(&trial,
+                   (struct timed_receiver){
+                       .line_ms = 1, .work_ms = work_ms, .workers = 1, .queue = TIMED_ENDLESS},
+                   1024);
+        assert_true(holds(&trial, 3600, 1000.0 / work_ms, 0.95));
+        assert_int_equal(trial.receiver.timed_out, 0);
+        assert_in_range(pipeline_statistics(trial.pipeline, trial.now_ms).in_flight, 1, 128);
+        trial_close(&trial);
     }
 }
 
@@ -242,12 +248,16 @@ int main(void)
         cmocka_unit_test(test_a_token_bucket_is_used_up),
         cmocka_unit_test(test_a_high_rate_is_found_soon),
         cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
+        cmocka_unit_test(test_fast_token_buckets_from_a_seed_are_used_up),
+        cmocka_unit_test(test_a_target_that_is_slow_under_any_load_keeps_its_window),
         cmocka_unit_test(test_a_fixed_window_is_used_up),
         cmocka_unit_test(test_a_pool_of_workers_is_kept_busy),
         cmocka_unit_test(test_a_pool_behind_a_token_bucket_gets_the_lower_limit),
         cmocka_unit_test(test_a_long_queue_stops_timing_out),
         cmocka_unit_test(test_refusals_that_ignore_the_rate_do_not_stop_it),
         cmocka_unit_test(test_it_follows_a_limit_that_changes),
+        cmocka_unit_test(test_a_high_max_in_flight_is_used_where_it_delivers_more),
+        cmocka_unit_test(test_a_high_max_in_flight_drives_no_single_worker_into_time_outs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 #include "timed_receiver.h"
 
 #include "src/delivery/backoff.h"
+#include "tests/sim/dice.h"
 
 /* Returns when the limit allows the next request; 0: it has taken this one. */
 static uint64_t take_token(struct timed_receiver *receiver, uint64_t now_ms)
@@ -44,7 +45,11 @@ static uint64_t work(struct timed_receiver *receiver, uint64_t now_ms)
         receiver->work_ms / 2 + random_next(&receiver->random) % (receiver->work_ms + 1);
     if (receiver->workers == 0)
         return now_ms + work_ms;
-    uint64_t *place = first_free(receiver->place_free_ms, receiver->workers + receiver->queue);
+    uint64_t endless = 0;
+    uint64_t *place =
+        receiver->queue == TIMED_ENDLESS
+            ? &endless
+            : first_free(receiver->place_free_ms, receiver->workers + receiver->queue);
     uint64_t *worker = first_free(receiver->worker_free_ms, receiver->workers);
     if (*place > now_ms)
         return 0;
@@ -67,36 +72,70 @@ static struct timed_answer answer(uint16_t status, uint64_t now_ms, uint64_t dur
 static struct timed_answer refuse(struct timed_receiver *receiver, uint64_t until_ms,
                                   uint64_t now_ms)
 {
-    struct timed_answer refusal = answer(receiver->refusal, now_ms, receiver->line_ms);
+    /* Refusals overtake each other. */
+    struct timed_answer refusal =
+        answer(receiver->refusal, now_ms, receiver->line_ms + (receiver->refused % 3 == 0));
     receiver->refused++;
     if (receiver->says_retry_after) /* In whole seconds. */
         refusal.retry_after_ms = (until_ms - now_ms + 999) / 1000 * 1000;
     return refusal;
 }
 
+static uint32_t patience_ms(const struct timed_receiver *receiver)
+{
+    return receiver->gateway_ms != 0 ? receiver->gateway_ms : receiver->timeout_ms;
+}
+
+static struct timed_answer hang(const struct timed_receiver *receiver, uint64_t now_ms)
+{
+    return answer(receiver->gateway_ms != 0 ? 504 : 0, now_ms, patience_ms(receiver));
+}
+
+static bool is_poison(const struct timed_receiver *receiver, uint64_t position)
+{
+    uint64_t number = position - receiver->poison_after;
+    struct dice dice = {number * 100 + receiver->poison_percent};
+    return position > receiver->poison_after &&
+           (number <= receiver->poison_upto || dice_below(&dice, 100) < receiver->poison_percent ||
+            (receiver->poison_every != 0 && number % receiver->poison_every == 0));
+}
+
+static struct timed_answer reject(struct timed_receiver *receiver, uint64_t now_ms)
+{
+    uint16_t status = receiver->rejection;
+    struct timed_answer rejection =
+        status == 0 ? hang(receiver, now_ms) : answer(status, now_ms, receiver->line_ms);
+    receiver->rejected++;
+    if (receiver->says_retry_after && (status == 429 || status == 503))
+        rejection.retry_after_ms = (uint64_t)receiver->pause_seconds * 1000;
+    return rejection;
+}
+
 struct timed_answer timed_receiver_take(struct timed_receiver *receiver, uint64_t position,
                                         uint64_t now_ms)
 {
     receiver->random |= receiver->random == 0;
+    receiver->requests++;
+    if (receiver->is_unreachable)
+        return (struct timed_answer){.at_ms = now_ms + 1, .attempt.class = ATTEMPT_CONNECT};
     uint64_t until_ms = take_token(receiver, now_ms);
     if (until_ms == 0)
         until_ms = enter_window(receiver, now_ms);
     if (until_ms != 0)
         return refuse(receiver, until_ms, now_ms);
-    if (random_next(&receiver->random) % 100 < receiver->flaky_percent)
-        return refuse(receiver, now_ms + 1, now_ms);
-    if (position <= receiver->poison_upto ||
-        (receiver->poison_every != 0 && position % receiver->poison_every == 0)) {
-        receiver->rejected++;
-        return answer(receiver->rejection, now_ms,
-                      receiver->rejection == 0 ? receiver->timeout_ms : receiver->line_ms);
-    }
+    uint64_t chance = random_next(&receiver->random) % 100;
+    if (chance < receiver->flaky_percent)
+        return refuse(receiver, now_ms + (uint64_t)receiver->pause_seconds * 1000, now_ms);
+    if (chance < receiver->flaky_percent + receiver->hang_percent)
+        return hang(receiver, now_ms);
+    if (receiver->is_down || is_poison(receiver, position))
+        return reject(receiver, now_ms);
     uint64_t done_ms = work(receiver, now_ms);
     if (done_ms == 0)
         return refuse(receiver, now_ms + 1, now_ms);
-    if (done_ms - now_ms + receiver->line_ms > receiver->timeout_ms) {
+    if (done_ms - now_ms + receiver->line_ms > patience_ms(receiver)) {
         receiver->timed_out++;
-        return answer(0, now_ms, receiver->timeout_ms);
+        return hang(receiver, now_ms);
     }
     receiver->taken++;
     return answer(200, now_ms, done_ms - now_ms + receiver->line_ms);

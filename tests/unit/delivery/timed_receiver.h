@@ -5,7 +5,7 @@
 
 #include "storage/model/model.h"
 
-enum { TIMED_WORKERS_MAX = 16, TIMED_PLACES_MAX = 64 };
+enum { TIMED_WORKERS_MAX = 16, TIMED_PLACES_MAX = 64, TIMED_ENDLESS = 9999 };
 
 /* A limit of 0 is none. */
 struct timed_receiver {
@@ -14,20 +14,28 @@ struct timed_receiver {
     uint32_t timeout_ms; /* Of the sender. */
     uint16_t refusal;    /* The status beyond a limit. */
     bool says_retry_after;
+    uint32_t pause_seconds; /* The Retry-After of refusals that no limit has caused. */
+    uint32_t gateway_ms;    /* A gateway answers 504 after this time, while the work goes on. */
 
     double rate;              /* A second, ... */
     uint32_t burst;           /* ... and so many at once beyond the first. */
     uint32_t window_ms;       /* In each such time ... */
     uint32_t window_requests; /* ... so many. */
     uint32_t workers;
-    uint32_t queue;
+    uint32_t queue;         /* Or TIMED_ENDLESS. */
     uint32_t flaky_percent; /* Refused whatever their rate. */
+    uint32_t hang_percent;
+    bool is_unreachable;
+    bool is_down; /* Every message is poison. */
 
-    uint16_t rejection;    /* The status for poison; 0: it hangs. */
-    uint64_t poison_upto;  /* These positions, ... */
-    uint64_t poison_every; /* ... and each such one. */
+    uint16_t rejection;      /* The status for poison; 0: it hangs. */
+    uint64_t poison_upto;    /* These positions, ... */
+    uint64_t poison_every;   /* ... each such one, ... */
+    uint32_t poison_percent; /* ... and so many by chance, ... */
+    uint64_t poison_after;   /* ... all counted from here. */
 
     /* What it has done. */
+    uint32_t requests;
     uint32_t taken;
     uint32_t refused;
     uint32_t rejected;

@@ -484,10 +484,12 @@ static void finish_send(struct world *world, struct call *call)
         world->open[id]--;
     struct target_result result = {.publisher_id = id, .token = call->token, .attempt = &attempt};
     uint64_t hold_ms = is_timed ? call->timed.retry_after_ms : attempt.status == 429 ? 2000 : 0;
-    if (hold_ms != 0) {
+    seen->refusals += attempt.status == 429 || attempt.status == 503;
+    if (hold_ms != 0)
         result.hold_until_ms = world->now_ms + hold_ms;
+    /* From its fourth refusal on, a message may wait alone. */
+    if (hold_ms != 0 && seen->refusals <= 3)
         world->held_until_ms[id] = result.hold_until_ms;
-    }
     scheduler_report(world->scheduler, &result, world->now_ms);
 }
 

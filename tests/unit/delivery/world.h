@@ -20,10 +20,11 @@ enum { WORLD_PUBLISHERS = 64, WORLD_MESSAGES = 8192, WORLD_SENT = 64, WORLD_SCHE
 struct seen {
     uint32_t sends;
     uint32_t delivered; /* Answered with success. */
-    bool doubtful;      /* Was undecided when a leader crashed. */
-    bool undecided;     /* Sent, and its outcome is not in the log. */
-    bool settled;       /* Delivered or dead, in the log. */
-    bool redriven;      /* Retried or discarded by a user: not ordered since. */
+    uint32_t refusals;
+    bool doubtful;  /* Was undecided when a leader crashed. */
+    bool undecided; /* Sent, and its outcome is not in the log. */
+    bool settled;   /* Delivered or dead, in the log. */
+    bool redriven;  /* Retried or discarded by a user: not ordered since. */
 };
 
 /* The behaviour of a receiver. */

@@ -169,6 +169,18 @@ static void test_late_messages_name_the_bottleneck(void **state)
     expect(CAUSE_QUEUED);
 }
 
+static void test_a_target_is_slow_although_some_places_are_free_for_a_moment(void **state)
+{
+    (void)state;
+    let_wait(200, 60000);
+    activity.in_flight = 9;
+    activity.rate_per_second = 75;
+    activity.latency_ms = 200;
+    expect(CAUSE_SLOW);
+    activity.latency_ms = 20;
+    expect(CAUSE_QUEUED);
+}
+
 static void test_only_a_shrinking_backlog_has_an_end(void **state)
 {
     (void)state;
@@ -223,6 +235,8 @@ int main(void)
         cmocka_unit_test_setup(test_a_replayed_message_has_not_failed, begin),
         cmocka_unit_test_setup(test_an_ambiguous_message_blocks_only_if_poison_does, begin),
         cmocka_unit_test_setup(test_late_messages_name_the_bottleneck, begin),
+        cmocka_unit_test_setup(test_a_target_is_slow_although_some_places_are_free_for_a_moment,
+                               begin),
         cmocka_unit_test_setup(test_only_a_shrinking_backlog_has_an_end, begin),
         cmocka_unit_test_setup(test_the_cause_that_must_end_first_is_named, begin),
     };

@@ -1,0 +1,59 @@
+/* window.h - finds how many requests a target takes at once; without I/O.
+ *
+ * The window begins at 16 requests. While it is full it grows once a round, which is a window of
+ * successes. Each growth is an experiment: if it only makes the answers slower, it is taken back.
+ *
+ * It shrinks for two reasons. A time-out halves it if the successes have become slow, too; otherwise
+ * that request merely hangs. And a target that refuses only beyond some number of requests, like a
+ * pool of workers, gets that number.
+ *
+ * Sizes are messages, times are milliseconds. Thread: the loop; plain data. */
+#ifndef POSTOFFICE_DELIVERY_WINDOW_H
+#define POSTOFFICE_DELIVERY_WINDOW_H
+
+#include "pace.h"
+
+/* Zero-initialised: the first size. */
+struct window {
+    uint32_t size;
+    uint32_t growth;     /* What the last round has added. */
+    uint32_t pool;       /* How many the target seems to keep when it refuses one, ... */
+    uint32_t votes;      /* ... and the refusals that agree. */
+    uint32_t latency_ms; /* Of the last few successes. */
+    uint32_t alone_ms;   /* Of the last one that had no request ahead of it. */
+    uint32_t timeouts;   /* In a row. */
+    uint32_t
+        timeout_ms; /* After which an overloaded request has ended; a gateway's may be short. */
+    uint32_t hold_successes; /* Left until a pool is tried for more, unless ... */
+    bool pauses;             /* ... the last refusal had a Retry-After. */
+    uint64_t hold_ms;        /* It does not grow before; 0: the target has shown no limit. */
+    /* The round: */
+    uint64_t round_ms;
+    uint32_t successes;
+    double sum_ms;    /* Of their latencies. */
+    double before_ms; /* The mean of the round before. */
+};
+
+struct window_limits {
+    uint32_t most;    /* The publisher's own. */
+    uint32_t request; /* Messages in one request. */
+    uint32_t timeout_ms;
+};
+
+uint32_t window_size(const struct window *window, struct window_limits limits);
+/* Returns whether the target is why it is smaller than the publisher allows. */
+bool window_is_limited(const struct window *window, struct window_limits limits);
+
+void window_succeeded(struct window *window, struct window_limits limits,
+                      const struct paced_request *request, uint64_t now_ms);
+/* Returns whether the number of requests explains the refusal. `rate`: what the target is known to
+ * take in a second. */
+bool window_refused(struct window *window, struct window_limits limits,
+                    const struct paced_request *request, double rate, uint64_t now_ms);
+void window_timed_out(struct window *window, struct window_limits limits,
+                      const struct paced_request *request, uint64_t now_ms);
+/* Leaves half of this request and the `others` that it has competed with. */
+void window_halve(struct window *window, struct window_limits limits, uint32_t others,
+                  uint64_t now_ms);
+
+#endif

@@ -1,0 +1,394 @@
+/* The laws of docs/delivery.md, before receivers that are generated from a seed.
+ *
+ * A seed chooses a publisher, its traffic, and a receiver that goes through several phases of
+ * trouble. After some of them it is well again; others follow each other directly.
+ *
+ * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds, and POSTOFFICE_TRACE=1 prints each answer. */
+#include "trial.h"
+
+#include "storage/model/options.h"
+#include "tests/sim/dice.h"
+
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || !defined(__OPTIMIZE__)
+enum { SEEDS = 20 };
+#else
+enum { SEEDS = 200 };
+#endif
+enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
+
+enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS };
+static const char *const laws[] = {"harm", "limit", "refusals", "recovery", "backoff",
+                                   "turn", "dead",  "alone",    "rate",     "time-outs"};
+
+enum kind { BUCKET, QUOTA, POOL, QUEUE, FLAKY, HANGS, POISON, ONE_POISON, OUTAGE, MIXED };
+static const char *const troubles[] = {"bucket", "quota",  "pool",       "queue",  "flaky",
+                                       "hangs",  "poison", "one-poison", "outage", "mixed"};
+
+struct run {
+    uint64_t seed;
+    struct dice dice;
+    struct publisher_options options;
+    struct timed_receiver healthy;
+    struct trial trial;
+    bool is_well; /* Nothing is left of earlier trouble. */
+    /* The phase: */
+    enum kind trouble;
+    struct timed_receiver receiver;
+    double limit; /* A second; 0: none. */
+    uint64_t began_ms;
+    uint32_t broken; /* A bit for each law. */
+};
+
+#define PICK(run, ...)                                                                             \
+    ((const uint16_t[]){__VA_ARGS__})[dice_below(                                                  \
+        &(run)->dice, sizeof((const uint16_t[]){__VA_ARGS__}) / sizeof(uint16_t))]
+
+/* Each order of magnitude is equally likely. */
+static double spread(struct run *run, double least, double most)
+{
+    return least * pow(most / least, (double)dice_below(&run->dice, 1001) / 1000);
+}
+
+static void expect_at_most(struct run *run, enum law law, double value, double most)
+{
+    const struct timed_receiver *receiver = &run->receiver;
+    if (value <= most)
+        return;
+    run->broken |= 1u << law;
+    if (run->trial.mutant == TRIAL_ALL_RULES)
+        printf("%s %s: seed %u, %u to %u s: %.1f > %.1f; order %d, max %u, every %u, ms %u+%u, "
+               "limit %.1f, burst %u, per %u, pool %u+%u, %u %%, %u/%u, after %u\n",
+               laws[law], troubles[run->trouble], (unsigned)run->seed,
+               (unsigned)(run->began_ms / SECOND_MS), (unsigned)(run->trial.now_ms / SECOND_MS),
+               value, most, run->options.ordering, run->options.max_in_flight,
+               run->trial.publish_ms, receiver->line_ms, receiver->work_ms, run->limit,
+               receiver->burst, receiver->window_ms, receiver->workers, receiver->queue,
+               receiver->flaky_percent + receiver->hang_percent + receiver->poison_percent,
+               receiver->refusal, receiver->rejection,
+               receiver->says_retry_after ? receiver->pause_seconds : 0);
+}
+
+/* ---- Receivers ---- */
+
+static uint64_t latency_ms(const struct run *run)
+{
+    return run->healthy.line_ms + run->healthy.work_ms;
+}
+
+/* Returns what the healthy receiver gets of a backlog in a second. */
+static double full_rate(const struct run *run)
+{
+    double requests = run->options.ordering == ORDERING_STRICT ? 1 : run->options.max_in_flight;
+    return requests * SECOND_MS / (double)latency_ms(run);
+}
+
+static void add_limit(struct run *run, enum kind trouble)
+{
+    struct timed_receiver *receiver = &run->receiver;
+    run->limit = fmax(0.1, full_rate(run) * spread(run, 0.02, 0.8));
+    if (trouble == BUCKET) {
+        receiver->rate = run->limit;
+        receiver->burst = (uint32_t)spread(run, 1, 100);
+    } else if (trouble == QUOTA) {
+        uint32_t seconds = PICK(run, 1, 10, 60);
+        receiver->window_ms = seconds * SECOND_MS;
+        receiver->window_requests = (uint32_t)ceil(run->limit * seconds);
+        run->limit = (double)receiver->window_requests / seconds;
+    } else {
+        receiver->workers = (uint32_t)spread(run, 1, 9);
+        receiver->queue = trouble == POOL ? PICK(run, 1, 2, 4, 8) : TIMED_ENDLESS;
+        run->limit = (double)receiver->workers * SECOND_MS / receiver->work_ms;
+    }
+}
+
+static void add_trouble(struct run *run, enum kind trouble)
+{
+    struct timed_receiver *receiver = &run->receiver;
+    if (trouble <= QUEUE) {
+        add_limit(run, trouble);
+    } else if (trouble == FLAKY) {
+        receiver->flaky_percent = (uint32_t)spread(run, 1, 40);
+        receiver->pause_seconds = PICK(run, 1, 1, 3, 5);
+    } else if (trouble == HANGS) {
+        receiver->hang_percent = (uint32_t)spread(run, 1, 33);
+    } else if (trouble == POISON) {
+        receiver->poison_percent = (uint32_t)spread(run, 1, 50);
+        receiver->rejection = PICK(run, 400, 404, 500, 502);
+    } else if (trouble == ONE_POISON) {
+        receiver->poison_upto = 1;
+        receiver->rejection = PICK(run, 0, 422, 429, 429, 500, 502, 503);
+        receiver->pause_seconds = PICK(run, 1, 10, 60);
+    } else {
+        receiver->is_down = true;
+        receiver->is_unreachable = dice_chance(&run->dice, 200);
+        receiver->rejection = PICK(run, 429, 502, 502, 503, 504);
+        receiver->pause_seconds = PICK(run, 1, 10, 60);
+    }
+}
+
+static void begin_phase(struct run *run)
+{
+    run->trouble = (enum kind)dice_below(&run->dice, MIXED + 1);
+    run->began_ms = run->trial.now_ms;
+    run->limit = 0;
+    run->receiver = run->healthy;
+    run->receiver.random = dice_bits(&run->dice);
+    run->receiver.refusal = PICK(run, 429, 503);
+    run->receiver.says_retry_after = dice_chance(&run->dice, 500);
+    run->receiver.pause_seconds = 1;
+    if (run->trouble == MIXED) {
+        add_trouble(run, PICK(run, BUCKET, QUOTA, POOL, QUEUE));
+        add_trouble(run, PICK(run, FLAKY, HANGS, POISON));
+    } else {
+        add_trouble(run, run->trouble);
+    }
+    trial_change(&run->trial, run->receiver);
+}
+
+static void begin_run(struct run *run)
+{
+    struct publisher_options *options = &run->options;
+    publisher_options_init(options);
+    options->ordering = PICK(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
+    options->max_in_flight = PICK(run, 4, 16, 16, 16, 64);
+    if (options->ordering == ORDERING_KEY && options->max_in_flight > 16)
+        options->max_in_flight = 16; /* No more keys are unparked at once. */
+    options->max_attempts = PICK(run, 4, 100);
+    /* Quick receivers with many requests would only cost processor time. */
+    double least_ms = options->ordering == ORDERING_STRICT ? 20 : 10.0 * options->max_in_flight;
+    run->healthy.work_ms = (uint32_t)spread(run, least_ms, 3000);
+    run->healthy.line_ms = (uint32_t)ceil(run->healthy.work_ms * spread(run, 0.02, 0.2));
+    run->healthy.gateway_ms = PICK(run, 0, 15000);
+    trial_open(&run->trial, options, run->healthy);
+    uint64_t traffic = dice_below(&run->dice, 4);
+    if (traffic == 0)
+        run->trial.publish_ms = (uint32_t)spread(run, 10 * SECOND_MS, 30 * MINUTE_MS);
+    else if (traffic == 1)
+        run->trial.publish_ms = (uint32_t)(SECOND_MS / full_rate(run) * spread(run, 2, 20));
+}
+
+/* ---- Laws ---- */
+
+static struct trial_counts run_for(struct run *run, uint64_t ms)
+{
+    struct trial_counts counts = trial_run(&run->trial, ms);
+    expect_at_most(run, BACKOFF, counts.early, 0);
+    expect_at_most(run, TURN, counts.overtaken, 0);
+    return counts;
+}
+
+/* Returns a time in which enough happens to be counted, in whole minutes. */
+static uint64_t phase_ms(const struct run *run)
+{
+    double gap_ms = fmax(run->trial.publish_ms, SECOND_MS / full_rate(run));
+    return (uint64_t)fmin(fmax(10, 2000 * gap_ms / MINUTE_MS), 600) * MINUTE_MS;
+}
+
+/* Counts vary by chance, by about their square root. */
+static void expect_share(struct run *run, enum law law, uint32_t delivered, double possible)
+{
+    expect_at_most(run, law, 0.9 * possible - sqrt(possible) - 1, delivered);
+}
+
+static void check_no_harm(struct run *run)
+{
+    struct trial unpaced;
+    trial_open(&unpaced, &run->options, run->healthy);
+    unpaced.mutant = TRIAL_NO_PACE;
+    unpaced.publish_ms = run->trial.publish_ms;
+    (void)trial_run(&unpaced, 3 * latency_ms(run));
+    trial_change(&unpaced, run->receiver);
+    uint32_t possible = trial_run(&unpaced, phase_ms(run)).delivered;
+    trial_close(&unpaced);
+    /* Only a flood of refused requests gets everything out of a limit that other failures hide. */
+    expect_share(run, HARM, run_for(run, phase_ms(run)).delivered,
+                 run->trouble == MIXED ? possible * 0.5 / 0.9 : possible);
+}
+
+static void check_diagnosis(struct run *run)
+{
+    double before = run_for(run, MINUTE_MS).delivered / 60.0;
+    double last = run_for(run, MINUTE_MS).delivered / 60.0;
+    double named = pipeline_statistics(run->trial.pipeline, run->trial.now_ms).paced_per_second;
+    if (named == 0 || last < 0.1)
+        return;
+    expect_at_most(run, RATE, named, 2 * fmax(last, (before + last) / 2));
+    expect_at_most(run, RATE, fmin(last, (before + last) / 2) / 2, named);
+}
+
+static void check_limit(struct run *run)
+{
+    double offered = run->trial.publish_ms == 0 ? full_rate(run) : 1000.0 / run->trial.publish_ms;
+    double seconds = (double)phase_ms(run) / SECOND_MS;
+    (void)run_for(run, dice_between(&run->dice, 3 * MINUTE_MS, 4 * MINUTE_MS));
+    check_diagnosis(run);
+    struct trial_counts counts = run_for(run, phase_ms(run));
+    expect_share(run, LIMIT, counts.delivered, fmin(run->limit, offered) * seconds);
+    expect_at_most(run, TIME_OUTS, counts.timed_out, 0.02 * counts.delivered);
+    /* Recovery needs a try for more twice a minute, however low the limit is. A quota gives no
+     * warning: its end meets all requests in flight, and those that look for the next one. */
+    double tries = seconds / 10;
+    if (run->receiver.window_ms > SECOND_MS)
+        tries = seconds / 30 * (run->options.max_in_flight + 10);
+    expect_at_most(run, REFUSALS, counts.refused, 0.1 * counts.delivered + tries);
+}
+
+static void check_outage(struct run *run)
+{
+    uint64_t ms = (uint64_t)spread(run, 2 * SECOND_MS, 180 * MINUTE_MS);
+    if (run->trial.publish_ms != 0 && ms > 5000 * (uint64_t)run->trial.publish_ms)
+        ms = 5000 * (uint64_t)run->trial.publish_ms;
+    uint32_t dead = run_for(run, ms).dead;
+    /* The first failure counts, and may be the last of a message that had failed before. */
+    expect_at_most(run, DEAD, dead, run->is_well ? 0 : run->options.max_in_flight);
+}
+
+static void check_one_poison(struct run *run)
+{
+    if (!run->is_well || run->trial.publish_ms == 0 || run->options.ordering != ORDERING_NONE) {
+        check_no_harm(run);
+        return;
+    }
+    (void)run_for(run, 10 * MINUTE_MS + 4 * (uint64_t)run->trial.publish_ms);
+    /* Behind a gateway, a message that hangs may be the probe of an open circuit. */
+    uint64_t probe_ms = run->receiver.rejection == 0 ? run->healthy.gateway_ms : 0;
+    expect_at_most(run, ALONE, (double)run_for(run, phase_ms(run)).waited_ms,
+                   (double)(2 * SECOND_MS + latency_ms(run) + probe_ms));
+}
+
+/* Waits as long as the law allows. */
+static void await_recovery(struct run *run, uint64_t trouble_began_ms)
+{
+    struct trial *trial = &run->trial;
+    if (trial->troubled_ms >= trial->now_ms)
+        (void)run_for(run, trial->troubled_ms + 1 - trial->now_ms);
+    /* Under an order, the backoff of one message holds others. */
+    if (dice_chance(&run->dice, 250) ||
+        (run->options.ordering != ORDERING_NONE && run->trouble >= QUEUE)) {
+        trial_resume(trial);
+        return;
+    }
+    struct circuit circuit = pipeline_statistics(trial->pipeline, trial->now_ms).circuit;
+    if (circuit.state == CIRCUIT_OPEN && circuit.error.class != ATTEMPT_CONNECT &&
+        circuit.next_probe_ms > trial->now_ms) {
+        expect_at_most(run, RECOVERY, (double)(circuit.next_probe_ms - trial->now_ms),
+                       (double)(trial->now_ms - trouble_began_ms + SECOND_MS));
+        (void)run_for(run, circuit.next_probe_ms - trial->now_ms);
+    }
+    (void)run_for(run, 30 * SECOND_MS);
+}
+
+static void check_recovery(struct run *run, uint64_t trouble_began_ms)
+{
+    struct trial *trial = &run->trial;
+    uint32_t publish_ms = trial->publish_ms;
+    trial_change(trial, run->healthy);
+    await_recovery(run, trouble_began_ms);
+    /* Only a backlog shows the full rate. A window needs some round trips to open. */
+    trial->publish_ms = 0;
+    (void)run_for(run, 16 * latency_ms(run));
+    uint64_t ms = 20 * latency_ms(run);
+    expect_share(run, RECOVERY, run_for(run, ms).delivered, full_rate(run) * (double)ms / 1000);
+    trial->publish_ms = publish_ms;
+    trial_resume(trial);
+    for (int i = 0; i < 1000 && (trial->retries.count > 0 ||
+                                 (publish_ms != 0 && trial->tried + 1 < trial->published));
+         i++)
+        (void)run_for(run, ms);
+}
+
+/* Returns a bit for each law that is broken. */
+static uint32_t run_seed(uint64_t seed, enum trial_mutant mutant)
+{
+    struct run run = {.seed = seed, .dice = {seed}, .is_well = true};
+    uint64_t trouble_began_ms = 0;
+    begin_run(&run);
+    run.trial.mutant = mutant;
+    (void)run_for(&run, 3 * latency_ms(&run));
+    for (int phase = 0; phase < PHASES; phase++) {
+        begin_phase(&run);
+        if (run.is_well)
+            trouble_began_ms = run.began_ms;
+        if (run.trouble <= QUEUE)
+            check_limit(&run);
+        else if (run.trouble == OUTAGE)
+            check_outage(&run);
+        else if (run.trouble == ONE_POISON)
+            check_one_poison(&run);
+        else
+            check_no_harm(&run);
+        /* A backoff or an open circuit may rightly outlast the next phase. */
+        run.is_well = dice_chance(&run.dice, 500) || pipeline_in_outage(run.trial.pipeline) ||
+                      (run.options.ordering != ORDERING_NONE && run.trouble >= QUEUE);
+        if (run.is_well)
+            check_recovery(&run, trouble_began_ms);
+    }
+    trial_close(&run.trial);
+    return run.broken;
+}
+
+/* Returns false for seeds that would only cost time, because few receivers test these laws. */
+static bool may_break(uint64_t seed, enum law law)
+{
+    struct run run = {.dice = {seed}};
+    begin_run(&run);
+    begin_phase(&run);
+    trial_close(&run.trial);
+    if (law == DEAD)
+        return run.trouble == OUTAGE && run.receiver.rejection == 502 &&
+               run.options.max_attempts < 100;
+    if (law == ALONE)
+        return run.trouble == ONE_POISON && run.receiver.rejection == 429 &&
+               run.receiver.says_retry_after && run.trial.publish_ms != 0;
+    return law != TIME_OUTS || (run.trouble == QUEUE && run.receiver.workers == 1);
+}
+
+static void test_generated_receivers_keep_the_laws(void **state)
+{
+    char *seeds = getenv("POSTOFFICE_SEEDS");
+    uint64_t first = seeds != NULL ? strtoull(seeds, &seeds, 10) : 1;
+    uint64_t last = seeds == NULL ? SEEDS : *seeds == '-' ? strtoull(seeds + 1, NULL, 10) : first;
+    uint32_t red = 0;
+    (void)state;
+    for (uint64_t seed = first; seed <= last; seed++)
+        red += run_seed(seed, TRIAL_ALL_RULES) != 0;
+    assert_int_equal(red, 0);
+}
+
+static void test_each_law_breaks_without_its_rule(void **state)
+{
+    static const enum trial_mutant mutants[] = {
+        [HARM] = TRIAL_NEVER_GIVES_UP,   [LIMIT] = TRIAL_NO_PACE,
+        [REFUSALS] = TRIAL_NO_PACE,      [RECOVERY] = TRIAL_NEVER_GROWS,
+        [BACKOFF] = TRIAL_RETRIES_EARLY, [TURN] = TRIAL_RETRIES_LAST,
+        [DEAD] = TRIAL_NO_GATEWAY,       [ALONE] = TRIAL_NO_SUSPECTS,
+        [RATE] = TRIAL_STALE_RATE,       [TIME_OUTS] = TRIAL_NO_PACE};
+    (void)state;
+    for (enum law law = HARM; law <= TIME_OUTS; law++) {
+        uint64_t seed = 1;
+        while (!may_break(seed, law) || (run_seed(seed, mutants[law]) & 1u << law) == 0)
+            if (++seed > 5000)
+                fail_msg("no seed breaks the law \"%s\"", laws[law]);
+        printf("%s: broken by seed %u\n", laws[law], (unsigned)seed);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_generated_receivers_keep_the_laws),
+        cmocka_unit_test(test_each_law_breaks_without_its_rule),
+    };
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (getenv("POSTOFFICE_SEEDS") != NULL)
+        cmocka_set_test_filter("test_generated_*");
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
