@@ -1,9 +1,10 @@
-"""Receivers that throttle, reject, are healthy or are dead. Publishers have their default options,
-and nginx plays the receivers with a rate limit."""
+"""Receivers that throttle, reject, are in trouble, are healthy or are dead.
+Publishers have their default options, and nginx plays the receivers with a rate limit."""
 
 import argparse
 import contextlib
 import itertools
+import random
 import shutil
 import statistics
 import subprocess
@@ -11,6 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from backlog import FastReceiver, add_publisher, add_topic, drain, fill
@@ -132,6 +134,68 @@ def limits(arguments: argparse.Namespace) -> None:
         print(f"| {name} | {row} |", flush=True)
 
 
+# Each takes the seconds since the start, the message's number and a chance from 0 to 1.
+Trouble = Callable[[float, int, float], Reply]
+TAKEN = Reply(after_seconds=0.05)
+TROUBLE_SECONDS = 300
+TROUBLES: dict[str, tuple[int, Trouble]] = {  # With messages a second; 0: a backlog.
+    "refuses a third for a minute, with `Retry-After: 5`": (
+        5,
+        lambda at, _, chance: Reply(503, {"retry-after": "5"}) if at < 60 and chance < 1 / 3 else TAKEN,
+    ),
+    "refuses 5 % at random, with `Retry-After: 1`": (
+        0,
+        lambda _at, _, chance: Reply(503, {"retry-after": "1"}) if chance < 0.05 else TAKEN,
+    ),
+    "lets 10 % of the requests hang": (
+        2,
+        lambda _at, _, chance: Reply(hang=True) if chance < 0.1 else TAKEN,
+    ),
+    "answers 500 to half of the messages": (
+        10,
+        lambda _at, number, _: Reply(500) if number % 10 >= 5 else Reply(after_seconds=0.2),
+    ),
+}
+
+
+def troubled(trouble: Trouble) -> Receiver:
+    """Each program meets the same sequence of chances."""
+    began, dice = time.monotonic(), random.Random(1)
+    return Receiver(lambda request: trouble(time.monotonic() - began, int(request.body), dice.random()))
+
+
+def measure_troubles(binary: Path, arguments: argparse.Namespace) -> list[str]:
+    with node_of(binary, arguments) as node:
+        receivers = [troubled(trouble).up() for _, trouble in TROUBLES.values()]
+        for n, receiver in enumerate(receivers):
+            add_topic(node, f"t{n}")
+            add_publisher(node, f"t{n}", receiver.url, active=True)
+        began = time.monotonic()
+        for second in range(TROUBLE_SECONDS):
+            for n, (rate, _) in enumerate(TROUBLES.values()):
+                numbers = list(range(rate or 100))
+                node.post("/api/bulk_messages", {"topic": f"t{n}", "attributes": {}, "payload": numbers})
+            time.sleep(max(0, began + second + 1 - time.monotonic()))
+        states = [node.get(f"/api/publishers/{n + 1}")["data"] for n in range(len(receivers))]
+    for receiver in receivers:
+        receiver.down()
+    return [
+        f"{state['delivered']:,} / {len(receiver.arrived()):,} / {state['dead']:,}"
+        for state, receiver in zip(states, receivers)
+    ]
+
+
+def troubles(arguments: argparse.Namespace) -> None:
+    """The programs mostly wait, so they run side by side."""
+    binaries = [binary for binary in (arguments.binary, arguments.against) if binary is not None]
+    with ThreadPoolExecutor() as threads:
+        columns = list(threads.map(lambda binary: measure_troubles(binary, arguments), binaries))
+    other = " the other program |" * (len(binaries) - 1)
+    print(f"\n| the receiver | delivered / requests / dead |{other}\n|---|{'---|' * len(binaries)}")
+    for row in zip(TROUBLES, *columns):
+        print(f"| {' | '.join(row)} |", flush=True)
+
+
 def good_p99(node: Node, topic: str, is_rejected: Callable[[int], bool]) -> float:
     """Publishes 50 a second for 40 s, so that the rejected ones are retried meanwhile."""
     receiver = Receiver(lambda request: Reply(422 if is_rejected(int(request.body)) else 200)).up()
@@ -210,7 +274,13 @@ def dead(arguments: argparse.Namespace) -> None:
                 print(f"| targets {name} | {share * 100:.1f} | {node.anonymous_mib():.0f} |", flush=True)
 
 
-ROWS = {"limits": limits, "rejected": rejected, "healthy": healthy, "dead": dead}
+ROWS = {
+    "limits": limits,
+    "troubles": troubles,
+    "rejected": rejected,
+    "healthy": healthy,
+    "dead": dead,
+}
 
 
 def bench(arguments: argparse.Namespace) -> None:
