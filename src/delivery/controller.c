@@ -207,6 +207,10 @@ static void refuse(struct controller *controller, const struct sample *sample)
 /* Failures are often quicker than successes, and then only seem to come in a row. */
 static bool success_may_come(const struct controller *controller, const struct sample *sample)
 {
+    /* Here each failure that is waited for would cost a message. */
+    if (sample->options->guarantee == AT_MOST_ONCE &&
+        attempt_may_have_arrived(sample->result->attempt))
+        return false;
     return sample->message->request.others > 0 && sample->result->attempt->status != 0 &&
            !breaker_is_open(&controller->breaker) &&
            controller->breaker.circuit.failures < FAILURES_MAX &&
@@ -221,10 +225,12 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
     const struct controller_message *message = sample->message;
     const struct attempt *attempt = sample->result->attempt;
     struct breaker_options limits = breaker_options_of(sample->options);
+    bool fails_alone = message->failed_before && is_refused_alone(controller, sample) &&
+                       attempt_may_have_arrived(attempt);
     /* Pub/Sub says so if a message is to blame. And there a few requests fail a whole backlog, of
      * which no message would be left to open the circuit. */
-    bool points_at_target =
-        sample->options->type == PUBLISHER_PUBSUB || attempt_means(attempt, MEANS_DOWN);
+    bool points_at_target = sample->options->type == PUBLISHER_PUBSUB ||
+                            (attempt_means(attempt, MEANS_DOWN) && !fails_alone);
     bool is_certain = attempt_had_no_connection(attempt) ||
                       sample->result->fault == FAULT_OF_TARGET ||
                       (sample->message->request.pause_ms != 0 && !controller->last_succeeded) ||
@@ -300,16 +306,18 @@ void controller_release(struct controller *controller)
     breaker_release(&controller->breaker);
 }
 
-void controller_forget_limits(struct controller *controller)
+void controller_forget_limits(struct controller *controller,
+                              const struct publisher_options *options)
 {
     pace_forget(&controller->pace);
-    controller->window = (struct window){0};
+    window_forget(&controller->window, window_limits_of(options));
 }
 
 void controller_reset(struct controller *controller, uint64_t now_ms)
 {
     breaker_close(&controller->breaker, now_ms);
-    controller_forget_limits(controller);
+    pace_forget(&controller->pace);
+    controller->window = (struct window){0};
     controller->success_ms = 0;
     controller->request_bytes = 0;
 }

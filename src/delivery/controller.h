@@ -57,7 +57,8 @@ void controller_release(struct controller *controller);
 /* Forgets everything: the publisher has a new target. */
 void controller_reset(struct controller *controller, uint64_t now_ms);
 /* Forgets what has slowed the publisher down. */
-void controller_forget_limits(struct controller *controller);
+void controller_forget_limits(struct controller *controller,
+                              const struct publisher_options *options);
 /* Returns whether the target gets less than the options allow, because it takes no more. */
 bool controller_throttles(const struct controller *controller,
                           const struct publisher_options *options);

@@ -126,6 +126,7 @@ struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed)
     pipeline->throttle.until_ms = view->throttled_until_ms;
     pipeline->random = (seed ^ view->publisher.id * 0x9E3779B97F4A7C15u) | 1u;
     controller_init(&pipeline->controller, &view->circuit, view->last_delivered_ms);
+    pipeline->outage.is_inherited = pipeline_in_outage(pipeline);
     limit_rate(pipeline, 0);
     set_counts(pipeline, view);
     for (uint32_t i = 0; i < view->open_count; i++)
@@ -256,7 +257,7 @@ void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms)
     pipeline->backoff_until_ms = 0;
     pipeline->throttle.changed |= pipeline->throttle.until_ms > now_ms;
     pipeline->throttle.until_ms = 0;
-    controller_forget_limits(&pipeline->controller);
+    controller_forget_limits(&pipeline->controller, &pipeline->options);
     pipeline_replan(pipeline, now_ms);
 }
 

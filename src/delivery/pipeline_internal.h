@@ -171,6 +171,7 @@ struct pipeline {
     struct {
         uint64_t probed_ms;    /* When the last probe failed; 0: not known. */
         bool probed_retry;     /* Its message had failed before. */
+        bool is_inherited;     /* The circuit was opened by an earlier leader. */
         uint32_t early_probes; /* Those that did not wait for the backoff. */
         uint64_t check_ms;     /* Of the next connection check; 0: none is planned. */
         enum { CHECK_NONE, CHECK_DUE, CHECK_SENT, CHECK_CONNECTED } check;

@@ -21,6 +21,13 @@ static const struct attempt *cause_of(const struct pipeline *pipeline)
     return &pipeline->controller.breaker.circuit.error;
 }
 
+/* Up to 0.4.0 a leader planned retries for its next probe, which may be an hour away. */
+static void replan_inherited(struct pipeline *pipeline, uint64_t now_ms)
+{
+    if (pipeline->outage.is_inherited)
+        pipeline_replan(pipeline, now_ms);
+}
+
 void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_open, uint64_t now_ms)
 {
     bool is_open = pipeline_in_outage(pipeline);
@@ -32,7 +39,10 @@ void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_op
     if (is_open && !was_open) {
         pipeline->metrics->circuits++;
         pipeline->outage.early_probes = 0;
+        pipeline->outage.is_inherited = false;
     }
+    if (was_open && !is_open)
+        replan_inherited(pipeline, now_ms);
 }
 
 /* ---- Probes ---- */
@@ -140,6 +150,8 @@ void outage_check_ended(struct pipeline *pipeline, const struct target_result *r
                                                   : !attempt_was_unreachable(result->attempt);
     pipeline->outage.check = CHECK_NONE;
     pipeline->outage.check_ms = 0;
-    if (is_news && pipeline_in_outage(pipeline))
+    if (is_news && pipeline_in_outage(pipeline)) {
         breaker_probe_by(&pipeline->controller.breaker, now_ms);
+        replan_inherited(pipeline, now_ms);
+    }
 }

@@ -264,15 +264,15 @@ static uint32_t propose_new(struct pipeline *pipeline, uint32_t most, uint64_t n
     return pipeline->slots.window - before;
 }
 
-/* Retries go first. They take turns with new messages while the target refuses, and if they may hang
- * again, so that they hold no good one back. */
+/* Retries go first. They take turns with new messages while the target refuses, if they may hang
+ * again, and once a retry has failed too, so that they hold no good one back. */
 static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                             struct pipeline_effects *effects)
 {
     const struct prefetch_queue *due = &pipeline->retries.due;
     const struct prefetched *first = due->count > 0 ? prefetch_queue_at(due, 0) : NULL;
-    bool takes_turns = first != NULL &&
-                       ((first->failed && first->doubt) || pipeline->controller.pace.wait_ms != 0);
+    bool takes_turns = first != NULL && ((first->failed && (first->doubt || first->attempts > 1)) ||
+                                         pipeline->controller.pace.wait_ms != 0);
     bool new_first = takes_turns && pipeline->new_first;
     if (most > 0 && !pipeline->feed.grant_waits)
         pipeline->new_first = takes_turns && !new_first;

@@ -26,6 +26,12 @@ bool window_is_limited(const struct window *window, struct window_limits limits)
     return window->hold_ms != 0 && window_size(window, limits) < limits.most;
 }
 
+void window_forget(struct window *window, struct window_limits limits)
+{
+    bool has_grown = window->size > FIRST_REQUESTS * limits.request;
+    *window = (struct window){.size = has_grown ? window->size : 0};
+}
+
 static void begin_round(struct window *window, uint32_t size, uint32_t growth, uint64_t now_ms)
 {
     window->size = size;

@@ -43,6 +43,8 @@ struct window_limits {
 uint32_t window_size(const struct window *window, struct window_limits limits);
 /* Returns whether the target is why it is smaller than the publisher allows. */
 bool window_is_limited(const struct window *window, struct window_limits limits);
+/* Forgets what has limited it, but not how far it has grown. */
+void window_forget(struct window *window, struct window_limits limits);
 
 void window_succeeded(struct window *window, struct window_limits limits,
                       const struct paced_request *request, uint64_t now_ms);

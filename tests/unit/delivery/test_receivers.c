@@ -108,7 +108,61 @@ static void test_endless_503_after_successes_is_an_outage(void **state)
     assert_int_equal(world_counts(world, id).delivered, 1100);
 }
 
+static void test_a_gateway_outage_leaves_little_more_than_a_window_ambiguous(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 502};
+    struct publisher_options options = defaults();
+    options.guarantee = AT_MOST_ONCE;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 100);
+    world_run_for(world, SECOND_MS);
+    receiver.poison_every = 1;
+    receiver.line_ms = 50;
+    for (uint32_t count = 0; count < 100; count++) {
+        world_publish(world, TOPIC, 1);
+        world_run_for(world, 10);
+    }
+    assert_in_range(world_counts(world, id).ambiguous, 5, options.max_in_flight + 5);
+}
+
+/* A leader of 0.4.0 plans retries for its next probe, up to an hour ahead. */
+static void test_far_retries_of_an_inherited_outage_go_when_it_ends(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 400, .poison_every = 1};
+    struct publisher_options options = defaults();
+    options.retry_seconds = 3600;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 3);
+    world_run_for(world, SECOND_MS);
+    world->timed[id] = NULL;
+    world->receivers[id] = RECEIVER_DOWN;
+    world_publish(world, TOPIC, 10);
+    world_run_for(world, MINUTE_MS);
+    world_crash(world);
+    world->receivers[id] = RECEIVER_GOOD;
+    world_run_for(world, 30 * SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 13);
+}
+
 /* ---- Slower ---- */
+
+static void test_resuming_keeps_a_window_that_has_grown(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.work_ms = 5 * SECOND_MS};
+    struct publisher_options options = defaults();
+    options.max_in_flight = 256;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 1000);
+    world_run_for(world, 2 * MINUTE_MS);
+    world_pause(world, id, true);
+    world_publish(world, TOPIC, 100);
+    world_pause(world, id, false);
+    world_run_for(world, 8 * SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 1100);
+}
 
 static void test_a_limit_costs_no_attempt_and_opens_no_circuit(void **state)
 {
@@ -154,6 +208,35 @@ static void test_full_speed_returns_after_a_minute_of_503(void **state)
 }
 
 /* ---- Not this one ---- */
+
+static void test_retries_that_would_fill_a_rate_limit_leave_room_for_new_messages(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 400, .poison_upto = 15};
+    struct publisher_options options = defaults();
+    options.rate_limit_per_second = 1;
+    options.retry_seconds = options.retry_seconds_max = 5;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 35);
+    world_run_for(world, 2 * MINUTE_MS);
+    assert_int_equal(world_counts(world, id).delivered, 20);
+}
+
+static void test_gateway_errors_of_some_messages_on_a_quiet_topic_use_attempts(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 502, .poison_upto = 3};
+    struct publisher_options options = defaults();
+    options.max_attempts = 3;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 3);
+    for (uint32_t good = 1; good <= 8; good++) {
+        world_publish(world, TOPIC, 1);
+        world_run_for(world, 19 * SECOND_MS);
+    }
+    assert_int_equal(world_counts(world, id).delivered, 8);
+    assert_int_equal(world_counts(world, id).dead, 3);
+}
 
 static void test_rejected_messages_hold_no_good_one_back(void **state)
 {
@@ -280,6 +363,11 @@ int main(void)
         WORLD_TEST(test_a_message_that_always_times_out_dies_alone, 9),
         WORLD_TEST(test_a_new_message_is_a_probe_within_seconds_retry, 10),
         WORLD_TEST(test_expired_messages_die_in_batches_during_an_outage, 11),
+        WORLD_TEST(test_a_gateway_outage_leaves_little_more_than_a_window_ambiguous, 12),
+        WORLD_TEST(test_far_retries_of_an_inherited_outage_go_when_it_ends, 13),
+        WORLD_TEST(test_resuming_keeps_a_window_that_has_grown, 14),
+        WORLD_TEST(test_retries_that_would_fill_a_rate_limit_leave_room_for_new_messages, 15),
+        WORLD_TEST(test_gateway_errors_of_some_messages_on_a_quiet_topic_use_attempts, 16),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
