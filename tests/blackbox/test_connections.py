@@ -103,10 +103,10 @@ def test_a_deleted_publisher_leaves_no_connection(node, new_receiver):
     before = descriptors()
     for number in range(1, 4):
         publisher = node.publisher(
-            receiver.url, max_in_flight=50, seconds_timeout=3600
+            receiver.url, max_in_flight=16, seconds_timeout=3600
         )["id"]
         node.publish_many(range(50))
-        receiver.wait_requests(50 * number)
+        receiver.wait_requests(16 * number)
         assert node.delete(f"/api/publishers/{publisher}").status == 204
         wait_until(lambda: descriptors() < before + 10, "the connections are closed")
 

@@ -37,6 +37,9 @@ def test_the_tutorial_shows_the_real_output(machine):
     def on_terminal(command):
         return machine.run(f"script -qec {shlex.quote('stty cols 200; ' + command)} /dev/null")
 
+    def has_answered():
+        return '"in_flight":0,' in machine.run("curl -s http://127.0.0.1:4000/api/publishers/1")
+
     page = (ROOT / "docs/tutorial.md").read_text()
     receiver = received = None
     compared = 0
@@ -50,6 +53,7 @@ def test_the_tutorial_shows_the_real_output(machine):
                 wait_ready(machine)
             elif command.startswith("postoffice listen"):
                 if receiver is not None:
+                    wait_until(has_answered, "the receiver has answered what it has printed")
                     machine.end(receiver)
                 receiver, received = machine.start(command)
                 expect_eventually(received, shown)
