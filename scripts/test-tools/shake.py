@@ -51,6 +51,11 @@ def pause(root: int) -> None:
         for pid in reversed(stopped):
             with contextlib.suppress(OSError):
                 os.kill(pid, signal.SIGCONT)
+    # script(1) stops itself when it hears that its child was stopped.
+    time.sleep(0.2)
+    for pid in filter(children, stopped):
+        with contextlib.suppress(OSError):
+            os.kill(pid, signal.SIGCONT)
 
 
 def main() -> int:

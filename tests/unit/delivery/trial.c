@@ -208,7 +208,7 @@ static void read_parked(struct trial *trial, struct parked_read read, struct pre
     uint32_t count = 0;
     uint64_t at = read.from + (read.key - 1 + TRIAL_KEYS - read.from % TRIAL_KEYS) % TRIAL_KEYS;
     for (; at <= trial->published && count < read.count; at += TRIAL_KEYS)
-        if (trial->messages[at].parked)
+        if (at > 0 && trial->messages[at].parked)
             found[count++] = read_message(trial, at);
     assert(count > 0);
     pipeline_take_parked(trial->pipeline, 0, read.key, read.key, found, count, trial->now_ms);
