@@ -140,6 +140,8 @@ def test_every_node_tells_the_same_cluster(calm, name):
         told = calm.wait_agreement()
         for each in told:
             del each["node"]
+            for member in each["members"]:  # Other tests change it faster than it is reported.
+                (member["disk"] or {}).pop("free", None)
         return told
 
     def same():
