@@ -22,9 +22,9 @@ def test_a_store_that_is_cut_is_named(node):
     except OSError:
         pass  # It ended before it answered.
     assert node.wait_exit() == 1
-    last = node.log().splitlines()[-1]
-    assert "fatal error; this node stops" in last
-    assert re.search(rf"{re.escape(str(data))} at offset \d+", last)
+    # Another thread may still log while the process ends.
+    fatal = next(line for line in node.log().splitlines() if "fatal error; this node stops" in line)
+    assert re.search(rf"{re.escape(str(data))} at offset \d+", fatal)
 
 
 @pytest.mark.release_only("the sanitizer's handler reports the signal")
