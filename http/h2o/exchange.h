@@ -5,7 +5,7 @@
  *                 <--- part -------
  *                 ---- taken ----->          the loop sends the next part, or cuts it
  *
- * One side has an exchange at a time, so it needs no lock; only its two atomic flags cross that
+ * One side has an exchange at a time, so it needs no lock; only its atomic flags cross that
  * line. The loop must give back each exchange that it gets, also when the client has gone. What it
  * gives back leaves at the end of its turn (threads.h). The head of the request never changes, and
  * the loop may read it until the exchange leaves for good. The body is valid until the exchange
@@ -45,6 +45,7 @@ struct exchange {
     struct queue_item item;
     struct outbox *outbox;
     atomic_bool gone;      /* The thread says that the client has gone. */
+    atomic_bool hung_up;   /* It says that the client has waited, and then closed its side. */
     atomic_bool abandoned; /* The loop wants it back, to cut it. */
 
     /* ---- The request ---- */

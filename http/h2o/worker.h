@@ -139,7 +139,8 @@ struct connection {
     uint32_t unanswered; /* The loop has so many of its exchanges. */
     size_t held_bytes;   /* The sum of its transfers' `bytes`. */
     enum leaving leaving;
-    bool unframed; /* Its end is the end of an answer (HTTP/1.0). */
+    uint64_t received_ms; /* Its last request of HTTP/1.1 was complete then, by h2o's clock. */
+    bool unframed;        /* Its end is the end of an answer (HTTP/1.0). */
     bool is_cut;
     int drain_fd;            /* It is a second descriptor of the socket, or -1. */
     uint64_t drain_until_ms; /* 0: it is not being drained. */

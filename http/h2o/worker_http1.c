@@ -12,17 +12,36 @@ static_assert(HEAD_BYTES_MAX == H2O_MAX_REQLEN && HEAD_FIELDS_MAX == H2O_MAX_HEA
 
 /* ---- Reading ---- */
 
+enum {
+    /* A close and a half-close look the same. But a client that half-closes does so right after its
+     * request, and one that times out does so later. */
+    HALF_CLOSE_MS = 50,
+    TLS_ALERT = 21,
+    TLS13_ALERT_BYTES = 24, /* TLS 1.3 hides a record's type, but no request is this short. */
+};
+
+static uint64_t loop_ms(const struct connection *connection)
+{
+    return h2o_now(h2o_socket_get_loop(connection->socket));
+}
+
 /* A client sends more, or has ended, while its request is under way. */
 static void on_early_input(h2o_socket_t *socket, const char *error)
 {
     struct connection *connection = socket->on_close.data;
-    char byte;
+    uint8_t next[TLS13_ALERT_BYTES + 1];
     (void)error;
     h2o_socket_read_stop(socket);
-    if (recv(connection->fd, &byte, 1, MSG_PEEK) >= 0 || errno == EAGAIN)
+    ssize_t length = recv(connection->fd, next, sizeof next, MSG_PEEK);
+    if (length < 0 && errno != EAGAIN) {
+        LIST_FIRST(&connection->transfers)->exchange.gone = true;
+        connection_cut(connection);
         return;
-    LIST_FIRST(&connection->transfers)->exchange.gone = true;
-    connection_cut(connection);
+    }
+    bool alerts =
+        socket->ssl != NULL && length > 0 && (next[0] == TLS_ALERT || length == TLS13_ALERT_BYTES);
+    if ((length == 0 || alerts) && loop_ms(connection) > connection->received_ms + HALF_CLOSE_MS)
+        LIST_FIRST(&connection->transfers)->exchange.hung_up = true;
 }
 
 /* h2o would close after any Connection header that lacks "keep-alive". */
@@ -57,6 +76,7 @@ static void receive(struct connection *connection, h2o_req_t *request)
         request->refusal.reason = mistake;
     }
     request->http1_is_persistent = request->refusal.status == 0 && wants_to_persist(request);
+    connection->received_ms = loop_ms(connection);
     h2o_socket_read_start(connection->socket, on_early_input);
     h2o_socket_dont_read(connection->socket, 1);
 }

@@ -27,6 +27,13 @@ static bool is_gone(const struct request *request)
     return atomic_load_explicit(&client_of(request)->exchange->gone, memory_order_relaxed);
 }
 
+/* One that has hung up may still read, so it gets its answer. */
+static bool has_left(const struct request *request)
+{
+    return is_gone(request) ||
+           atomic_load_explicit(&client_of(request)->exchange->hung_up, memory_order_relaxed);
+}
+
 /* ---- Answers ---- */
 
 /* The request lives until the end of the turn, when its exchange leaves, because the code that has
@@ -88,7 +95,7 @@ static void send_answer(struct request *request, int status, const char *type)
         send_now(request, status, type);
 }
 
-static const struct request_source from_client = {.send = send_answer, .is_gone = is_gone};
+static const struct request_source from_client = {.send = send_answer, .has_left = has_left};
 
 /* ---- Long answers ---- */
 

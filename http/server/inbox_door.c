@@ -245,10 +245,8 @@ static uint64_t take_next(struct inbox_door *door)
 
 static void resume(struct request *request)
 {
-    if (request->source->is_gone(request)) {
-        request_give_up(request);
+    if (request_drop_if_left(request))
         return;
-    }
     request_end_wait(request);
     const struct topic *topic = inbox_door_topic(request);
     if (topic != NULL)

@@ -77,12 +77,8 @@ static void on_timer(uv_timer_t *timer)
     bool over = false;
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = ticket_holder(&server->tickets, tickets[i]);
-        if (request == NULL)
+        if (request == NULL || request_drop_if_left(request))
             continue;
-        if (request->source->is_gone != NULL && request->source->is_gone(request)) {
-            request_give_up(request);
-            continue;
-        }
         bool fresh = request->route == NULL;
         if (over || (!fresh && !known && may_wait(park, request))) {
             add(park, tickets[i], over ? NEXT_TURN_MS : TRY_AGAIN_MS);

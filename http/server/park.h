@@ -4,7 +4,7 @@
  *
  * While the leader changes, a request that needs it fails with ERR_UNAVAILABLE, and was certainly
  * not carried out. It waits here and is retried, locally or at the new leader, before its client
- * gets 503. It is not retried if its client has gone.
+ * gets 503. It is not retried if its client has left.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_PARK_H
 #define POSTOFFICE_HTTP_PARK_H

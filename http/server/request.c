@@ -308,3 +308,16 @@ void request_give_up(struct request *request)
                       "This node stopped before it could answer.");
     request_fail(request, &problem);
 }
+
+bool request_drop_if_left(struct request *request)
+{
+    if (request->source->has_left == NULL || !request->source->has_left(request))
+        return false;
+    struct problem problem = {0};
+    request_end_wait(request);
+    problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
+                      "The client closed its connection while the request waited, so it was not "
+                      "carried out.");
+    request_fail(request, &problem);
+    return true;
+}

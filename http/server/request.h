@@ -30,8 +30,8 @@ struct head_field;
 struct request_source {
     /* Sends request->answer with its headers, and may free the request. */
     void (*send)(struct request *request, int status, const char *type);
-    /* Returns whether the client has gone. It is NULL if the source cannot know that. */
-    bool (*is_gone)(const struct request *request);
+    /* Returns whether the client has stopped waiting. It is NULL if the source cannot know that. */
+    bool (*has_left)(const struct request *request);
 };
 
 struct request_header {

@@ -95,6 +95,9 @@ void request_end_wait(struct request *request);
 bool request_finish_with(struct request *request, struct backend_result *result);
 /* Answers a waiting request whose result will not come. */
 void request_give_up(struct request *request);
+/* Answers a request that waits to be carried out with 503 if its client has left, because that
+ * client will send it again. Returns whether it did. */
+bool request_drop_if_left(struct request *request);
 void request_close(struct request *request);
 
 /* answer.c */
