@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/fsuid.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -114,11 +115,50 @@ int data_dir_open(const char *path, struct data_dir *ret_dir, struct error *erro
     return 0;
 }
 
+bool data_dir_has(const char *path, const char *name)
+{
+    char full[PATH_MAX + 32];
+    snprintf(full, sizeof full, "%s/%s", path, name);
+    return access(full, F_OK) == 0;
+}
+
+int data_dir_open_existing(const char *path, struct data_dir *ret_dir, struct error *error)
+{
+    if (!data_dir_has(path, "."))
+        return error_set(error, ERR_NOT_FOUND, "%s: %s", path, strerror(errno));
+    /* An install has no store between two of its renames. */
+    if (!data_dir_has(path, "lock") ||
+        !(data_dir_has(path, "store") || data_dir_has(path, "incoming/ready")))
+        return error_set(error, ERR_NOT_FOUND, "%s is not a node's data directory", path);
+    return data_dir_open(path, ret_dir, error);
+}
+
 void data_dir_close(struct data_dir *dir)
 {
     if (dir->lock > 0)
         close(dir->lock - 1);
     dir->lock = 0;
+}
+
+static uint64_t file_bytes_in(const char *path)
+{
+    DIR *folder = opendir(path);
+    struct stat status;
+    uint64_t bytes = 0;
+    if (folder == NULL)
+        return 0;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+        if (fstatat(dirfd(folder), entry->d_name, &status, 0) == 0 && S_ISREG(status.st_mode))
+            bytes += (uint64_t)status.st_size;
+    closedir(folder);
+    return bytes;
+}
+
+uint64_t data_dir_state_bytes(const struct data_dir *dir)
+{
+    char segments[PATH_MAX + 8];
+    snprintf(segments, sizeof segments, "%s/log", dir->log);
+    return file_bytes_in(segments) + file_bytes_in(dir->store) + file_bytes_in(dir->index);
 }
 
 /* ---- Files that root has created ---- */
@@ -178,4 +218,29 @@ int data_dir_give_to_owner(const struct data_dir *dir, struct error *error)
     return number == 0
                ? 0
                : error_system(error, number, "give the files in %.200s to its owner", dir->root);
+}
+
+static void act_as_self(void)
+{
+    setfsuid(geteuid());
+    setfsgid(getegid());
+}
+
+void data_dir_begin_as_owner(const struct data_dir *dir)
+{
+    struct stat owner;
+    if (geteuid() != 0 || stat(dir->root, &owner) != 0 || owner.st_uid == 0 ||
+        data_dir_give_to_owner(dir, NULL) != 0)
+        return;
+    setfsgid(owner.st_gid);
+    setfsuid(owner.st_uid);
+    /* The owner of a container's volume may be unable to reach it by the host's path. */
+    if (stat(dir->store, &owner) != 0)
+        act_as_self();
+}
+
+void data_dir_end_as_owner(const struct data_dir *dir)
+{
+    act_as_self();
+    (void)data_dir_give_to_owner(dir, NULL);
 }

@@ -16,6 +16,8 @@
 #include "base/error.h"
 
 #include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 struct data_dir {
     int lock; /* File descriptor + 1; 0: none. */
@@ -28,10 +30,20 @@ struct data_dir {
 /* Creates missing directories (synced) and takes the lock. Errors: ERR_LOCKED (another process has
  * it), ERR_IO, ERR_TOO_LARGE (the path). */
 int data_dir_open(const char *path, struct data_dir *ret_dir, struct error *error);
+/* The same, but ERR_NOT_FOUND unless a node has used the directory. */
+int data_dir_open_existing(const char *path, struct data_dir *ret_dir, struct error *error);
 void data_dir_close(struct data_dir *dir);
+
+bool data_dir_has(const char *path, const char *name);
+/* Returns the size of log, store and index. */
+uint64_t data_dir_state_bytes(const struct data_dir *dir);
 
 /* Gives the files that root has created in the directory to the directory's owner, who runs the
  * node. Does nothing for other users, or if the directory is not locked. */
 int data_dir_give_to_owner(const struct data_dir *dir, struct error *error);
+/* Between these two, root creates files as the owner, so that a kill leaves none that the node
+ * cannot use. */
+void data_dir_begin_as_owner(const struct data_dir *dir);
+void data_dir_end_as_owner(const struct data_dir *dir);
 
 #endif

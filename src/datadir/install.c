@@ -2,6 +2,7 @@
 
 #include "src/datadir/address_file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -77,6 +78,22 @@ static int move(const char *from, const char *to, struct error *error)
 }
 
 /* ---- Making another state ---- */
+
+int install_check_movable(const struct data_dir *dir, struct error *error)
+{
+    static const char *const folders[] = {"log", "log/log", "store", "index"};
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+        char path[NAME_BYTES];
+        struct statx status;
+        path_of(dir, folders[i], "", path);
+        if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &status) == 0 &&
+            (S_ISLNK(status.stx_mode) || (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0))
+            return error_set(error, ERR_CONFLICT,
+                             "%s/ is a symbolic link or a mount point, and cannot be replaced",
+                             folders[i]);
+    }
+    return 0;
+}
 
 int install_begin(const struct data_dir *dir, struct install_paths *ret_paths, struct error *error)
 {
@@ -234,6 +251,18 @@ static int keep_earlier(const struct data_dir *dir, struct error *error)
             return move(from, to, error);
     }
     return 0;
+}
+
+bool install_has_set_aside(const struct data_dir *dir)
+{
+    DIR *folder = opendir(dir->root);
+    bool found = false;
+    if (folder == NULL)
+        return false;
+    for (const struct dirent *entry; !found && (entry = readdir(folder)) != NULL;)
+        found = strncmp(entry->d_name, set_aside, strlen(set_aside)) == 0;
+    closedir(folder);
+    return found;
 }
 
 bool install_set_aside_was_interrupted(const struct data_dir *dir)

@@ -1,5 +1,5 @@
-/* install.h - replaces the state in a data directory: for a rebuilt member, a restored backup or a
- * recovered cluster.
+/* install.h - replaces the state in a data directory: for a rebuilt member, a restored backup, a
+ * recovered cluster or a compaction.
  *
  *     DIR/incoming/store, DIR/incoming/log    the new state, made beside the current one
  *     DIR/incoming/ready                      marks it as complete
@@ -23,6 +23,9 @@ struct install_paths {
     char log[PATH_MAX];   /* Made by cluster_dir_create(). */
 };
 
+/* Returns ERR_CONFLICT if a folder of the state is a mount point, which cannot be renamed, or a
+ * symbolic link, whose files would stay behind. */
+int install_check_movable(const struct data_dir *dir, struct error *error);
 /* Creates an empty DIR/incoming, and deletes the remains of an earlier attempt. The caller creates
  * one or both folders in it; a part that is missing there is not replaced. */
 int install_begin(const struct data_dir *dir, struct install_paths *ret_paths, struct error *error);
@@ -39,6 +42,7 @@ int install_clear(const struct data_dir *dir, struct error *error);
  * installed (install_commit()) or an operator deletes it. An earlier one gets a number. The next
  * call completes an interrupted one. */
 int install_set_aside(const struct data_dir *dir, struct error *error);
+bool install_has_set_aside(const struct data_dir *dir);
 /* Returns whether install_set_aside() was interrupted. */
 bool install_set_aside_was_interrupted(const struct data_dir *dir);
 /* Puts DIR/set-aside back in place, atomically. Errors: ERR_NOT_FOUND (there is none). */

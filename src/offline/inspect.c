@@ -11,18 +11,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static bool has(const char *path, const char *name)
-{
-    char full[PATH_MAX + 32];
-    snprintf(full, sizeof full, "%s/%s", path, name);
-    return access(full, F_OK) == 0;
-}
-
 /* ---- Vote, log and store ---- */
 
 static void inspect_vote(const struct data_dir *dir, struct inspection *ret)
 {
-    if (!has(dir->log, "vote"))
+    if (!data_dir_has(dir->root, "log/vote"))
         error_set(&ret->vote_fault, ERR_NOT_FOUND, "%s/vote is missing", dir->log);
     else if (!vote_peek(dir->log, &ret->vote))
         error_set(&ret->vote_fault, ERR_CORRUPT,
@@ -113,26 +106,15 @@ static void try_pending(const struct data_dir *dir, struct inspection *ret)
 
 /* ---- The directory ---- */
 
-/* Checks that this is a data directory, because opening one creates what is missing. */
-static int check_path(const char *path, struct error *error)
-{
-    if (!has(path, "."))
-        return error_set(error, ERR_NOT_FOUND, "%s: %s", path, strerror(errno));
-    if (!has(path, "lock") || !has(path, "store"))
-        return error_set(error, ERR_NOT_FOUND, "%s is not a node's data directory", path);
-    return 0;
-}
-
 int inspect_data_dir(const char *path, struct inspection *ret, struct error *error)
 {
     struct data_dir dir = {0};
     *ret = (struct inspection){0};
-    int rc = check_path(path, error);
-    if (rc == 0)
-        rc = data_dir_open(path, &dir, error);
+    int rc = data_dir_open_existing(path, &dir, error);
     if (rc != 0)
         return rc;
-    ret->replaced = has(path, "incoming/ready") || has(path, ADDRESS_FILE_REBUILD);
+    ret->replaced =
+        data_dir_has(path, "incoming/ready") || data_dir_has(path, ADDRESS_FILE_REBUILD);
     inspect_vote(&dir, ret);
     inspect_store(&dir, ret);
     if (ret->vote_fault.code == 0 && !ret->founding)

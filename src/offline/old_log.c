@@ -1,5 +1,6 @@
 #include "src/offline/old_log.h"
 
+#include "raft/cluster/cluster_dir.h"
 #include "raft/log/disk.h"
 
 #include <fcntl.h>
@@ -28,17 +29,18 @@ void old_log_close(struct old_log *old)
         close(old->directory);
 }
 
-static const struct buffer *newest_configuration(const struct log_found *found)
+struct log_base old_log_base(const struct old_log *old, uint64_t index)
 {
-    for (size_t i = found->count; i-- > 0;)
-        if (found->entries[i].type == ENTRY_CHANGE)
-            return found->entries[i].buffer;
-    return found->base.configuration;
+    const struct log_found *found = &old->found.found;
+    struct log_base base = found->base;
+    for (size_t i = 0; i < found->count && base.index < index; i++)
+        base = log_base_after(&base, &found->entries[i]);
+    return base;
 }
 
 bool old_log_members(const struct old_log *old, struct raft_configuration *ret)
 {
-    const struct buffer *bytes = newest_configuration(&old->found.found);
+    const struct buffer *bytes = old_log_base(old, UINT64_MAX).configuration;
     if (bytes == NULL)
         return false;
     const struct raft_buffer buffer = {.base = (void *)bytes->data, .len = bytes->length};
@@ -99,5 +101,70 @@ int old_log_apply(const struct old_log *old, struct store *store, uint64_t commi
         next += read->count;
         log_read_free(read);
     }
+    return rc;
+}
+
+/* ---- Copying ---- */
+
+static void ignore_wake(void *context)
+{
+    (void)context;
+}
+
+/* log_poll() returns a write's error, too. */
+static void ignore_written(void *context, struct log_write *write)
+{
+    (void)context;
+    (void)write;
+}
+
+/* One entry at a time, because a log without threads has only one segment ready. */
+static int copy_entry(const struct old_log *old, struct log *log, struct log_base *base,
+                      struct error *error)
+{
+    const struct log_found *found = &old->found.found;
+    struct log_read *read = read_entries(old, base->index + 1, base->index + 1);
+    struct log_place place;
+    struct log_write write = {
+        .base = *base, .count = 1, .entries = read->entries, .places = &place};
+    int rc = read->error.code;
+    if (rc == 0) {
+        log_append(log, &write);
+        log_work(log, false);
+        rc = log_poll(log, error);
+    } else {
+        *error = read->error;
+    }
+    if (rc != 0 && log_no_space(log))
+        rc = error_set(error, ERR_NO_SPACE, "the disk has no space for another segment");
+    log_read_free(read);
+    *base = log_base_after(base, &found->entries[base->index - found->base.index]);
+    return rc;
+}
+
+int old_log_copy_rest(const struct old_log *old, const struct cluster_dir_seed *seed,
+                      const char *directory, struct error *error)
+{
+    char path[PATH_MAX + 8];
+    struct log *log = NULL;
+    struct log_found found = {0};
+    struct log_base base = seed->base;
+    struct log_options options = {.log_id = seed->vote.log_id,
+                                  .segment_bytes = seed->segment_bytes,
+                                  .threadless = true,
+                                  .wake = ignore_wake,
+                                  .written = ignore_written};
+    snprintf(path, sizeof path, "%s/log", directory);
+    int rc = disk_open_directory(AT_FDCWD, path, false, &options.directory, error);
+    if (rc != 0)
+        return rc;
+    rc = log_open(&options, &log, &found, error);
+    if (rc == 0)
+        rc = log_start(log, error);
+    while (rc == 0 && base.index < positions_last(&old->found.positions))
+        rc = copy_entry(old, log, &base, error);
+    log_close(log);
+    log_found_close(&found);
+    close(options.directory);
     return rc;
 }

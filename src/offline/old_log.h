@@ -1,4 +1,4 @@
-/* old_log.h - the log of a stopped node, and applying the entries that its store lacks.
+/* old_log.h - the log of a stopped node, and applying or copying the entries that its store lacks.
  * Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_OLD_LOG_H
 #define POSTOFFICE_OFFLINE_OLD_LOG_H
@@ -17,6 +17,9 @@ int old_log_open(const struct data_dir *dir, uint64_t log_id, uint64_t applied_i
                  struct old_log *old, struct error *ret_fault);
 void old_log_close(struct old_log *old);
 
+/* Returns the log's state after this entry, or after its last. The configuration is borrowed. */
+struct log_base old_log_base(const struct old_log *old, uint64_t index);
+
 /* Decodes the newest configuration, which the caller closes. Returns false if there is none. */
 struct raft_configuration;
 bool old_log_members(const struct old_log *old, struct raft_configuration *ret);
@@ -27,5 +30,11 @@ unsigned old_log_count_members(const struct old_log *old); /* 0: unknown. */
  * end. Errors: those of store_apply(). */
 int old_log_apply(const struct old_log *old, struct store *store, uint64_t commit_bytes,
                   uint64_t *last_index, struct error *ret_fault, struct error *error);
+
+/* Appends the entries after the seed's base, durably, to the log that cluster_dir_create() has made
+ * of it in `directory`. Errors: ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. */
+struct cluster_dir_seed;
+int old_log_copy_rest(const struct old_log *old, const struct cluster_dir_seed *seed,
+                      const char *directory, struct error *error);
 
 #endif

@@ -354,7 +354,7 @@ def test_the_services_of_compose_deliver_the_first_message(machine):
 def test_operations(machine):
     # test_package.py, test_release.py and test_fresh_machine.py run the other blocks.
     (docker,) = (each for each in blocks("docs/install.md") if each.startswith("docker"))
-    _, backup, restore = blocks("docs/operations.md")
+    _, backup, restore, compact = blocks("docs/operations.md")
     # Runs the program as the image would, with its volume at /data.
     machine.stand_in(
         "docker",
@@ -376,6 +376,7 @@ def test_operations(machine):
     machine.run("pkill postoffice; while pgrep postoffice; do sleep 0.1; done")
     offline, serve = restore.splitlines()
     machine.run(offline)
+    assert "Compacted" in machine.run(replace(compact, **{"/var/lib/postoffice": "restored"}))
     machine.start(serve)
     wait_ready(machine)
 

@@ -26,18 +26,23 @@ pytestmark = [
 ]
 
 
-@pytest.fixture(scope="module")
-def killer(tmp_path_factory):
-    """Returns a function that starts a node, and says whether step N came before `done`."""
-    place = tmp_path_factory.mktemp("killer")
+def build_killer(place):
     source = Path(__file__).with_name("kill_at_step.c")
     subprocess.run(
         ["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", place / "so", source], check=True
     )
+    return place / "so"
+
+
+@pytest.fixture(scope="module")
+def killer(tmp_path_factory):
+    """Returns a function that starts a node, and says whether step N came before `done`."""
+    place = tmp_path_factory.mktemp("killer")
+    library = build_killer(place)
 
     def start(node, step, done):
         (place / "count").write_bytes(struct.pack("i", step))
-        node.prefix = ["env", f"LD_PRELOAD={place / 'so'}", f"KILL_AT_STEP={place / 'count'}"]
+        node.prefix = ["env", f"LD_PRELOAD={library}", f"KILL_AT_STEP={place / 'count'}"]
         node.log_path.write_text("")
         node.start(wait=False)
         node.prefix = []

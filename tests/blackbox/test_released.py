@@ -46,7 +46,8 @@ def differences(old, new, path=""):
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_data_opens_whole(new_node, tmp_path, version):
+@pytest.mark.parametrize("compacted", [False, True])
+def test_data_opens_whole(new_node, tmp_path, version, compacted):
     # This sentence is for people, and was reworded since.
     text = told_of(version).read_text().replace("does not want it", "excludes it")
     told = without_fleeting(json.loads(text))
@@ -54,6 +55,9 @@ def test_data_opens_whole(new_node, tmp_path, version):
         "--retention=3000000000", directory=unpack(tmp_path, version), start=False
     )
     node.token = told.pop("token")
+    if compacted:
+        done = run_program("compact", f"--data-dir={node.directory}")
+        assert done.returncode == 0, done
     node.start()
     assert differences(told, tell(node)) == []
     # The values of headers are not shown. The same ones again are no change.

@@ -121,6 +121,7 @@ extern const struct subcommand command_apply;
 extern const struct subcommand command_backup;
 extern const struct subcommand command_restore;
 extern const struct subcommand command_check;
+extern const struct subcommand command_compact;
 extern const struct subcommand command_recover;
 extern const struct subcommand command_completion;
 extern const struct subcommand command_manual;

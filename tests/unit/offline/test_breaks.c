@@ -1,10 +1,12 @@
-/* `recover` and `restore` are killed before each of their calls that change something, and run
- * again. In between no node may start with half of what they make. */
+/* `recover`, `restore` and `compact` are killed before each of their calls that change something,
+ * and run again. In between no node may start with half of what they make. */
 #include "base/clock.h"
 #include "raft/cluster/cluster_dir.h"
 #include "raft/log/log.h"
 #include "src/datadir/install.h"
+#include "src/offline/compact.h"
 #include "src/offline/inspect.h"
+#include "src/offline/old_log.h"
 #include "src/offline/recover.h"
 #include "src/offline/restore.h"
 #include "tests/temporary.h"
@@ -21,6 +23,7 @@
 
 enum {
     LOG_ID = 7,
+    VOTED_FOR = 1 << 16 | 2,
     BASE = 5,     /* The log begins behind this entry. */
     APPLIED = 12, /* In the store. */
     LAST = 20,    /* In the log; each entry is a message. */
@@ -158,14 +161,14 @@ static void append(struct log *log, uint64_t index)
     log_work(log, false);
 }
 
-static void make_log(const struct data_dir *dir)
+static void make_log(const struct data_dir *dir, uint64_t last)
 {
     char path[PATH_MAX + 8];
     struct error error = {0};
     struct log *log;
     struct log_found found = {0};
     struct cluster_dir_seed seed = {
-        .vote = {.term = 3, .log_id = LOG_ID, .node_id = 1, .incarnation = 1},
+        .vote = {.term = 3, .vote = VOTED_FOR, .log_id = LOG_ID, .node_id = 1, .incarnation = 1},
         .base = {.index = BASE,
                  .term = 3,
                  .configuration_index = 1,
@@ -184,7 +187,7 @@ static void make_log(const struct data_dir *dir)
                                         .written = on_written};
     expect_ok(log_open(&options, &log, &found, &error), &error);
     expect_ok(log_start(log, &error), &error);
-    for (uint64_t index = BASE + 1; index <= LAST; index++)
+    for (uint64_t index = BASE + 1; index <= last; index++)
         append(log, index);
     log_close(log);
     log_found_close(&found);
@@ -354,6 +357,90 @@ static void test_restore(void **state)
     assert_int_equal(unlink(backup), 0);
 }
 
+static int compact(struct error *error)
+{
+    struct compaction done;
+    return compact_data_dir(work, &done, error);
+}
+
+/* Returns the first entry of the log that a node would start with. */
+static uint64_t expect_same_member(uint64_t last)
+{
+    struct data_dir dir;
+    struct old_log log;
+    struct inspection found;
+    struct error error = {0};
+    expect_ok(data_dir_open(work, &dir, &error), &error);
+    expect_ok(install_finish(&dir, &error), &error);
+    expect_ok(install_check(&dir, &error), &error);
+    expect_ok(old_log_open(&dir, LOG_ID, APPLIED, &log, &error), &error);
+    assert_int_equal(old_log_count_members(&log), 3);
+    assert_int_equal(old_log_base(&log, APPLIED).term, 3);
+    old_log_close(&log);
+    data_dir_close(&dir);
+    expect_ok(inspect_data_dir(work, &found, &error), &error);
+    assert_false(inspection_failed(&found));
+    assert_int_equal(found.vote.term, 3);
+    assert_int_equal(found.vote.vote, VOTED_FOR);
+    assert_int_equal(found.applied_index, APPLIED);
+    assert_int_equal(found.log.last_index, last);
+    return found.log.first_index;
+}
+
+static void test_compact_keeps_vote_and_entries_wherever_it_is_killed(void **state)
+{
+    (void)state;
+    unsigned calls = 0;
+    for (int result = KILLED; result != 0;) {
+        assert_true(++calls < CALLS_MAX);
+        for (int starts = 0; starts < 2; starts++) {
+            copy_template();
+            result = run(compact, calls);
+            assert_int_not_equal(result, FAILED);
+            if (starts)
+                expect_same_member(LAST);
+            assert_int_equal(run(compact, 0), 0);
+            assert_int_equal(expect_same_member(LAST), APPLIED + 1);
+            expect_message(APPLIED - BASE);
+        }
+    }
+    assert_true(calls > 30);
+}
+
+static void make_member(uint64_t last)
+{
+    struct data_dir dir;
+    struct error error = {0};
+    clear();
+    expect_ok(data_dir_open(work, &dir, &error), &error);
+    make_log(&dir, last);
+    make_store(&dir);
+    data_dir_close(&dir);
+}
+
+static void test_compact_keeps_entries_that_fill_several_segments(void **state)
+{
+    (void)state;
+    const uint64_t last = SEGMENT / RECORD_HEADER;
+    make_member(last);
+    assert_int_equal(run(compact, 0), 0);
+    assert_int_equal(expect_same_member(last), APPLIED + 1);
+    assert_int_equal(run(recover, 0), 0);
+    expect_message(last - BASE);
+}
+
+static void test_compact_refuses_a_log_that_has_lost_entries(void **state)
+{
+    (void)state;
+    char path[160];
+    make_member(APPLIED - 1);
+    assert_int_equal(compact(&(struct error){0}), ERR_CORRUPT);
+    make_member(SEGMENT / RECORD_HEADER);
+    snprintf(path, sizeof path, "%s/log/log/segment-0000000002", work);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(compact(&(struct error){0}), ERR_CORRUPT);
+}
+
 static void test_check_tries_the_entries_that_are_not_applied(void **state)
 {
     struct inspection found;
@@ -369,7 +456,7 @@ static void test_check_tries_the_entries_that_are_not_applied(void **state)
     fixture_make_directory(directory);
     expect_ok(data_dir_open(directory, &dir, &error), &error);
     spoiled_index = LAST;
-    make_log(&dir);
+    make_log(&dir, LAST);
     make_store(&dir);
     spoiled_index = 0;
     data_dir_close(&dir);
@@ -383,7 +470,11 @@ static void test_check_tries_the_entries_that_are_not_applied(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_recover), cmocka_unit_test(test_restore),
+        cmocka_unit_test(test_recover),
+        cmocka_unit_test(test_restore),
+        cmocka_unit_test(test_compact_keeps_vote_and_entries_wherever_it_is_killed),
+        cmocka_unit_test(test_compact_keeps_entries_that_fill_several_segments),
+        cmocka_unit_test(test_compact_refuses_a_log_that_has_lost_entries),
         cmocka_unit_test(test_check_tries_the_entries_that_are_not_applied)};
     struct data_dir dir;
     struct error error = {0};
@@ -392,7 +483,7 @@ int main(void)
     snprintf(work, sizeof work, "%s-work", template);
     if (data_dir_open(template, &dir, &error) != 0)
         return 1;
-    make_log(&dir);
+    make_log(&dir, LAST);
     make_store(&dir);
     data_dir_close(&dir);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
