@@ -14,6 +14,8 @@ from node import Node, wait_until
 from test_feature_level import wait_level
 
 AHEAD_SECONDS = 600
+# Without the second, timed waits end at once, and an idle node takes a whole core.
+REAL_MONOTONIC = ("FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0")
 
 
 def library():
@@ -30,7 +32,7 @@ def make_node(number, *flags):
         "env",
         f"LD_PRELOAD={library()}",
         f"FAKETIME=+{AHEAD_SECONDS}s",
-        "FAKETIME_DONT_FAKE_MONOTONIC=1",
+        *REAL_MONOTONIC,
     ]
     return Node(*flags, prefix=prefix)
 
@@ -89,7 +91,7 @@ def test_a_clock_that_is_wrong_for_a_moment(new_node, tmp_path):
             f"LD_PRELOAD={library()}",
             f"FAKETIME_TIMESTAMP_FILE={told}",
             "FAKETIME_NO_CACHE=1",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1",
+            *REAL_MONOTONIC,
         ]
     )
     node.topic()
@@ -115,7 +117,7 @@ class Clock:
             f"LD_PRELOAD={library()}",
             f"FAKETIME_TIMESTAMP_FILE={self.file}",
             "FAKETIME_NO_CACHE=1",
-            "FAKETIME_DONT_FAKE_MONOTONIC=1",
+            *REAL_MONOTONIC,
         ]
 
     def set(self, offset):
