@@ -118,7 +118,7 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         pipeline_report pipeline_dispatch filter_match bucket_take order_opened
         releases_take command_release_encode command_outcomes_encode
         command_replay_step_encode replay_row_encode progress_backlog expiry_scan
-        scheduler_passed
+        scheduler_passed replay_passes_filter pipeline_erased
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
         attempt_history_leaves_doubt pipeline_admit link_judge link_apply)
@@ -154,6 +154,7 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         repeat-unmarked doubt-unread half-delivered waiting-unasked
         pause-ignored decision-dropped outage-counted
         gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
+        replay-unfiltered erasure-unheard
         retention-unasked retention-idle passing-unheard purge-leaves counters-drift deferred-lost
         level-unasked batch-apart follower-overtakes)
     sim_mutant(${mutant} 200 --members stay)

@@ -36,6 +36,7 @@ struct backend_caller {
     struct slice name;   /* This is the token's name, or "anonymous". */
     struct slice topics; /* The caller is limited to this text list; empty: it is not limited. */
     uint64_t expires_ms; /* 0: never. It is not forwarded. */
+    bool may_cancel;     /* As in struct token. It is not forwarded. */
 };
 
 /* These messages go to one topic, all or none. attribute_encode() has encoded their attributes. The
@@ -148,6 +149,15 @@ struct backend_replay {
     const struct idempotency *idempotency; /* NULL: the request has no key. */
 };
 
+/* This selects the messages to cancel or to erase: one by its id, or those of a topic by their key. */
+struct backend_selection {
+    uint64_t id;
+    struct slice topic;
+    struct slice key;
+    bool dry_run;
+    bool unaudited;
+};
+
 /* This is what the store knows about why a message waits. */
 struct backend_explanation {
     struct explain facts;
@@ -243,6 +253,8 @@ struct backend_result {
     uint64_t limit_bytes;
     const struct id_spaces *id_spaces; /* Public ids are made from them. */
     uint64_t applied_index;            /* A read has seen the state up to this entry. */
+    /* A new replay, or its dry run, has so many messages that its publisher's filter excludes. */
+    uint64_t outside_filter;
     /* Each operation of struct backend names the member that it sets. */
     union {
         struct backend_published published;
@@ -572,6 +584,12 @@ struct backend {
      * is that of message_get() afterwards. Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*message_retry)(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
     void (*message_discard)(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
+    /* These two set `matched` and `incomplete` of `messages`. Errors: ERR_NOT_FOUND; ERR_CONFLICT
+     * with a detail. */
+    void (*messages_cancel)(void *context, uint64_t ticket,
+                            const struct backend_selection *selection);
+    void (*messages_erase)(void *context, uint64_t ticket,
+                           const struct backend_selection *selection);
 
     /* Sets `publishers.replays`; a dry run sets `messages` instead. Errors: ERR_NOT_FOUND;
      * ERR_CONFLICT with a detail. */

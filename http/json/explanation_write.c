@@ -122,6 +122,17 @@ static void describe_ended(struct encoder *out, const struct explained *explaine
     encoder_print(out, ".");
 }
 
+static void describe_discarded(struct encoder *out, const struct explained *explained)
+{
+    const struct explain *facts = explained->facts;
+    if (!facts->message.cancelled || facts->delivery.history_count > 0) {
+        describe_ended(out, explained, "It was discarded");
+        return;
+    }
+    describe_time(out, "It was cancelled at ", facts->message.schedule_ms);
+    encoder_print(out, ". Only a retry of this message sends it.");
+}
+
 static void describe_until(struct encoder *out, const struct explained *explained,
                            const char *before, const char *until)
 {
@@ -210,7 +221,7 @@ static void describe_reason(struct encoder *out, const struct explained *explain
         describe_ended(out, explained, "It was given up as dead");
         return;
     case REASON_DISCARDED:
-        describe_ended(out, explained, "It was discarded");
+        describe_discarded(out, explained);
         return;
     case REASON_AMBIGUOUS:
         describe_ended(out, explained, "It became ambiguous");

@@ -64,7 +64,7 @@ static void write_attributes(struct json_writer *json, struct slice encoded)
 static const char *state_of(const struct message_view *view)
 {
     if (view->delivery_count == 0)
-        return "stored";
+        return view->message.cancelled ? delivery_state_text(DELIVERY_DISCARDED) : "stored";
     enum delivery_state least = view->deliveries[0].state;
     for (uint32_t i = 1; i < view->delivery_count; i++)
         if (view->deliveries[i].state < least)
@@ -126,6 +126,7 @@ void message_write(struct json_writer *json, const struct backend_result *result
         write_replicas(json, result, reader);
     provenance_write(json, message);
     json_member_time(json, "schedule_at", message->schedule_ms);
+    json_member_boolean(json, "cancelled", message->cancelled);
     json_member_string(json, "state", state_of(view));
     if (view->partial)
         json_member_boolean(json, "deliveries_partial", true);

@@ -1,4 +1,4 @@
-/* Parses the request bodies of retry, discard and replay. */
+/* Parses the request bodies of retry, discard, cancel, erase and replay. */
 #include "base/bounds.h"
 #include "http/json/request_body.h"
 
@@ -18,6 +18,17 @@ void request_body_decision(struct slice body, struct arena *arena, struct proble
         body_fields_expect(&fields, "publisher", "the id of a publisher");
     else
         body_fields_integer(&fields, "publisher", 1, UINT32_MAX, ret_publisher);
+}
+
+void request_body_selection(struct slice body, struct arena *arena, struct problem *problem,
+                            struct backend_selection *selection)
+{
+    static const char *const names[] = {"key", "dry_run", NULL};
+    struct body_fields fields;
+    if (!body_fields_scan_strict(&fields, body, names, arena, problem))
+        return;
+    body_fields_text(&fields, "key", BODY_REQUIRED, BOUND_KEY, &selection->key);
+    body_fields_boolean(&fields, "dry_run", BODY_OPTIONAL, &selection->dry_run);
 }
 
 /* Reads a message's id or a time. */
@@ -60,8 +71,9 @@ static void read_failure(struct body_fields *fields, struct failure_filter *fail
 void request_body_replay(struct slice body, struct arena *arena, struct problem *problem,
                          struct backend_replay *ret_replay)
 {
-    static const char *const names[] = {"action", "from", "to",     "state",   "class", "status",
-                                        "key",    "q",    "filter", "dry_run", NULL};
+    static const char *const names[] = {"action", "from",         "to",      "state",
+                                        "class",  "status",       "key",     "q",
+                                        "filter", "apply_filter", "dry_run", NULL};
     static const char *const actions[] = {"send", "discard", NULL};
     struct replay_request *request = &ret_replay->request;
     struct body_fields fields;
@@ -78,5 +90,8 @@ void request_body_replay(struct slice body, struct arena *arena, struct problem 
     body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &request->key);
     body_fields_text(&fields, "q", BODY_OPTIONAL, BOUND_SEARCH_TEXT, &request->text);
     body_fields_filter(&fields, "filter", &ret_replay->filter);
+    body_fields_boolean(&fields, "apply_filter", BODY_OPTIONAL, &request->apply_filter);
+    if (request->apply_filter && request->action == REPLAY_DISCARD)
+        problem_field(problem, "apply_filter", "is only for the action send");
     body_fields_boolean(&fields, "dry_run", BODY_OPTIONAL, &ret_replay->dry_run);
 }

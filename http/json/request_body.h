@@ -33,6 +33,9 @@ void request_body_none(struct slice body, struct arena *arena, struct problem *p
 /* Reads `publisher`, which is 0 if it is not given. */
 void request_body_decision(struct slice body, struct arena *arena, struct problem *problem,
                            uint32_t *ret_publisher);
+/* Reads `key` and `dry_run`. */
+void request_body_selection(struct slice body, struct arena *arena, struct problem *problem,
+                            struct backend_selection *selection);
 /* A failure has one of these classes. */
 #define REQUEST_CLASSES                                                                            \
     "timeout, connect, dns, tls, policy, http_1xx, http_3xx, http_4xx, "                           \

@@ -19,7 +19,7 @@ static const char *topic_fault(struct slice name)
 void request_body_token(struct slice body, struct arena *arena, struct problem *problem,
                         struct token *ret_token)
 {
-    static const char *const names[] = {"name", "role", "topics", "expires_at", NULL};
+    static const char *const names[] = {"name", "role", "topics", "expires_at", "may_cancel", NULL};
     static const struct body_list topics = {.most = BOUND_TOKEN_TOPICS,
                                             .too_many = "has more than 100 elements",
                                             .twice = "names a topic twice",
@@ -42,6 +42,7 @@ void request_body_token(struct slice body, struct arena *arena, struct problem *
                          &ret_token->expires_ms) &&
         ret_token->expires_ms <= clock_wall_ms())
         problem_field(problem, "expires_at", "is not in the future");
+    body_fields_boolean(&fields, "may_cancel", BODY_OPTIONAL, &ret_token->may_cancel);
     const char *fault = named ? token_fault(ret_token, &field) : NULL;
     if (fault != NULL)
         problem_field(problem, field, fault);

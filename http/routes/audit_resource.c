@@ -55,8 +55,11 @@ static void write_snapshot(struct json_writer *json, const char *name, enum audi
         json_write_null(json);
         return;
     }
-    if (action == AUDIT_TOPIC_EXPIRE) {
-        write_number(json, "removed", snapshot->removed);
+    if (audit_action_counts(action)) {
+        json_write_begin(json, '{');
+        json_member_u64(json, action == AUDIT_TOPIC_EXPIRE ? "removed" : "messages",
+                        snapshot->removed);
+        json_write_end(json, '}');
         return;
     }
     switch (audit_kind_of(action)) {

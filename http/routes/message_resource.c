@@ -1,4 +1,4 @@
-/* Shows, retries and discards a single message. */
+/* Shows, retries, discards, cancels and erases stored messages. */
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
 
@@ -47,4 +47,58 @@ void message_discard(struct request *request)
     if (read_decision(request, &id, &publisher))
         backend->message_discard(backend->context, request_wait(request, on_message), id,
                                  publisher);
+}
+
+/* ---- Cancelling and erasing ---- */
+
+static void on_counted(struct request *request, const struct backend_result *result)
+{
+    struct json_writer json = request_data_begin(request);
+    json_write_begin(&json, '{');
+    json_member_u64(&json, "messages", result->messages.matched);
+    json_member_boolean(&json, "complete", !result->messages.incomplete);
+    json_write_end(&json, '}');
+    request_data_send(request, &json, 200);
+}
+
+void message_erase(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct problem problem = {0};
+    struct backend_selection selection = {0};
+    if (!message_id_parameter(request, &selection.id))
+        return;
+    selection.dry_run = request_query_flag(request, "dry_run", &problem);
+    /* A dry run that is asked for in the body must not erase. */
+    request_body_none(request->body, &request->arena, &problem);
+    if (!request_failed(request, &problem))
+        backend->messages_erase(backend->context, request_wait(request, on_counted), &selection);
+}
+
+/* The key is in the body, because proxies log URLs. */
+static bool read_selection(struct request *request, struct backend_selection *ret_selection)
+{
+    struct problem problem = {0};
+    *ret_selection = (struct backend_selection){.topic = request->parameter};
+    request_body_selection(request->body, &request->arena, &problem, ret_selection);
+    return !request_failed(request, &problem);
+}
+
+void messages_cancel(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_selection selection;
+    if (!read_selection(request, &selection))
+        return;
+    /* An application may cancel as often as it publishes, and would push all else out of the log. */
+    selection.unaudited = request->caller.role == ROLE_PUBLISH;
+    backend->messages_cancel(backend->context, request_wait(request, on_counted), &selection);
+}
+
+void messages_erase(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_selection selection;
+    if (read_selection(request, &selection))
+        backend->messages_erase(backend->context, request_wait(request, on_counted), &selection);
 }

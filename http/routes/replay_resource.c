@@ -55,6 +55,7 @@ static void write_request(struct json_writer *json, const struct replay *replay)
         json_write_raw(json, replay->filter);
     else
         json_write_null(json);
+    json_member_boolean(json, "apply_filter", request->apply_filter);
     json_write_end(json, '}');
 }
 
@@ -68,12 +69,6 @@ static void write_result(struct json_writer *json, const struct replay *replay, 
         json_member_null(json, name);
 }
 
-/* The number of matches is known once all messages were examined, or the replay was cancelled. */
-static bool has_matched(const struct replay *replay)
-{
-    return replay->state != REPLAY_RUNNING || replay->cursor > replay->upto;
-}
-
 void replay_write(struct json_writer *json, const struct replay *replay)
 {
     json_member_u64(json, "id", replay->id);
@@ -81,7 +76,7 @@ void replay_write(struct json_writer *json, const struct replay *replay)
     json_member_string(json, "state", state_text(replay->state));
     json_member_string(json, "action", replay_action_text(replay->request.action));
     write_request(json, replay);
-    if (has_matched(replay))
+    if (!replay_is_selecting(replay))
         json_member_u64(json, "matched", replay->matched);
     else
         json_member_null(json, "matched");
@@ -111,7 +106,8 @@ static void write_publisher_state(struct json_writer *json, const struct backend
 }
 
 static void write_view(struct request *request, struct json_writer *json,
-                       const struct backend_result *result, uint32_t index, uint32_t *running)
+                       const struct backend_result *result, uint32_t index, bool is_new,
+                       uint32_t *running)
 {
     const struct backend *backend = request_backend(request);
     const struct replay_view *view = &result->publishers.replays->replays[index];
@@ -122,6 +118,8 @@ static void write_view(struct request *request, struct json_writer *json,
         json, "target",
         backend->publisher_target(backend->context, view->replay.publisher_id, &request->arena));
     write_publisher_state(json, result, &view->replay, running);
+    if (is_new)
+        json_member_u64(json, "outside_filter", result->outside_filter);
     json_write_end(json, '}');
 }
 
@@ -129,7 +127,7 @@ static void send_one(struct request *request, const struct backend_result *resul
 {
     struct json_writer json = request_data_begin(request);
     uint32_t running = 0;
-    write_view(request, &json, result, 0, &running);
+    write_view(request, &json, result, 0, status == 202 && !result->publishers.replayed, &running);
     request_data_send(request, &json, status);
 }
 
@@ -150,6 +148,7 @@ static void on_tried(struct request *request, const struct backend_result *resul
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
     json_member_u64(&json, "matched", result->messages.matched);
+    json_member_u64(&json, "outside_filter", result->outside_filter);
     json_member_boolean(&json, "complete", !result->messages.incomplete);
     json_member_u64_or_null(&json, "last_id", result->messages.last_id);
     json_write_name(&json, "sample");
@@ -186,7 +185,7 @@ static void on_list(struct request *request, const struct backend_result *result
     uint32_t running = 0;
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < page->count; i++)
-        write_view(request, &json, result, i, &running);
+        write_view(request, &json, result, i, false, &running);
     request_page_end(request, &json, 'r', page->next);
 }
 

@@ -49,6 +49,9 @@ void message_get(struct request *request);
 void message_list(struct request *request);
 void message_retry(struct request *request);
 void message_discard(struct request *request);
+void message_erase(struct request *request);
+void messages_cancel(struct request *request);
+void messages_erase(struct request *request);
 /* explain_resource.c */
 void message_explain(struct request *request);
 void message_request(struct request *request);

@@ -31,6 +31,11 @@ const struct route http_routes[] = {
      SCOPE_MESSAGE},
     {"POST", "/api/messages/{id}/discard", message_discard, "", ROUTE_JSON, true, RIGHT_SUBSCRIBE,
      SCOPE_MESSAGE},
+    {"DELETE", "/api/messages/{id}", message_erase, "dry_run", 0, true, RIGHT_ADMIN, SCOPE_MESSAGE},
+    {"POST", "/api/topics/{name}/cancel", messages_cancel, "", ROUTE_JSON, true, RIGHT_CANCEL,
+     SCOPE_TOPIC},
+    {"POST", "/api/topics/{name}/erase", messages_erase, "", ROUTE_JSON, true, RIGHT_ADMIN,
+     SCOPE_TOPIC},
 
     {"POST", "/api/topics/{name}/link", link_take, "", 0, true, RIGHT_PUBLISH, SCOPE_TOPIC},
     {"DELETE", "/api/topics/{name}/link", link_forget, "site", 0, true, RIGHT_OPERATE, SCOPE_TOPIC},

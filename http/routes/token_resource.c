@@ -20,6 +20,7 @@ static void write_members(struct json_writer *json, const struct token *token)
     json_member_text(json, "name", token->name);
     json_member_string(json, "role", role_text(token->role));
     token_topics_write(json, token->topics);
+    json_member_boolean(json, "may_cancel", token->may_cancel);
     json_member_time(json, "created_at", token->created_ms);
     json_member_time(json, "expires_at", token->expires_ms);
 }

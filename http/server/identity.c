@@ -25,6 +25,9 @@ static const struct {
                      "This needs a token of role subscribe, read, operate or admin."},
     [RIGHT_PUBLISH] = {BIT(PUBLISH) | BIT(OPERATE) | BIT(ADMIN),
                        "This needs a token of role publish, operate or admin."},
+    [RIGHT_CANCEL] =
+        {BIT(OPERATE) | BIT(ADMIN),
+         "This needs a token of role operate or admin, or of role publish with may_cancel."},
     [RIGHT_NONE] = {~0u, NULL},
 };
 
@@ -166,6 +169,13 @@ static bool recognize(struct request *request)
                                        : "This token has expired or was revoked.");
 }
 
+/* The member that forwarded the request has checked the right, which may be in its own file. */
+static bool may_cancel(const struct request *request)
+{
+    return request->caller.role == ROLE_PUBLISH &&
+           (request->forwarded || request->caller.may_cancel);
+}
+
 bool identity_admit(struct request *request)
 {
     enum route_right right = request->route->right;
@@ -174,7 +184,7 @@ bool identity_admit(struct request *request)
     bool known = request->forwarded ? recognize(request) : identify(request);
     if (!known)
         return false;
-    if (role_has(request->caller.role, right))
+    if (role_has(request->caller.role, right) || (right == RIGHT_CANCEL && may_cancel(request)))
         return true;
     refuse(request, 403, "forbidden", rights[right].refusal);
     return false;

@@ -20,7 +20,8 @@ enum route_right {
     RIGHT_READ,
     RIGHT_WATCH, /* Like RIGHT_READ, and for the role subscribe. */
     RIGHT_PUBLISH,
-    RIGHT_NONE, /* The route is open to everybody. */
+    RIGHT_CANCEL, /* Like RIGHT_OPERATE, and for the role publish with may_cancel. */
+    RIGHT_NONE,   /* The route is open to everybody. */
 };
 
 /* This says how a route is checked for a caller that is limited to topics. */

@@ -77,6 +77,18 @@ static bool read_expiry(struct slice word, uint64_t *ret_ms)
     return token_time_read(text, ret_ms);
 }
 
+/* Reads the rest of a line. */
+static bool read_options(struct slice line, struct token *token)
+{
+    for (struct slice word; (word = take_word(&line)).length > 0;) {
+        if (slice_is(word, "may-cancel"))
+            token->may_cancel = true;
+        else if (token->expires_ms != 0 || !read_expiry(word, &token->expires_ms))
+            return false;
+    }
+    return true;
+}
+
 const char *token_topics_read(struct slice text, struct arena *arena, struct slice *ret_topics)
 {
     struct encoder list = {0};
@@ -112,11 +124,9 @@ static const char *read_token(struct slice line, struct arena *arena, struct tok
     struct slice role = take_word(&line);
     struct slice topics = take_word(&line);
     struct slice digest = take_word(&line);
-    struct slice expiry = take_word(&line);
-    if (digest.length == 0 || take_word(&line).length > 0 ||
-        (expiry.length > 0 && !read_expiry(expiry, &token->expires_ms)))
+    if (digest.length == 0 || !read_options(line, token))
         return "four fields are expected: NAME ROLE TOPICS sha256:HEX, and may be followed by "
-               "expires:2026-01-31T12:00:00Z";
+               "expires:2026-01-31T12:00:00Z and may-cancel";
     if (!role_find(role, &token->role))
         return "the role is not " ROLE_WORDS;
     const char *fault = token_topics_read(topics, arena, &token->topics);

@@ -2,7 +2,7 @@
  *
  * One token a line, fields with white space between them:
  *
- *     NAME  ROLE  TOPICS  sha256:HEX  [expires:2026-01-31T12:00:00Z]
+ *     NAME  ROLE  TOPICS  sha256:HEX  [expires:2026-01-31T12:00:00Z]  [may-cancel]
  *
  * TOPICS is a comma list, or * for all. What begins with # is a comment, and empty lines are
  * skipped. Names are unique. The file holds no token, but whoever may write it gives rights: it is

@@ -141,6 +141,8 @@ static void write_token(struct encoder *out, const struct token *token)
         strftime(text, sizeof text, TOKEN_TIME_FORMAT, gmtime_r(&seconds, &parts));
         encoder_print(out, " expires:%s", text);
     }
+    if (token->may_cancel)
+        encoder_print(out, " may-cancel");
     encoder_u8(out, '\n');
 }
 

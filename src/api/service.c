@@ -112,6 +112,8 @@ struct backend service_backend(struct service *service)
         .message_request = service_message_request,
         .message_retry = service_message_retry,
         .message_discard = service_message_discard,
+        .messages_cancel = service_messages_cancel,
+        .messages_erase = service_messages_erase,
         .replay_start = service_replay_start,
         .replay_list = service_replay_list,
         .replay_get = service_replay_get,

@@ -35,7 +35,8 @@ struct backend_caller service_caller_of(const struct token *token)
                                    .role = token->role,
                                    .name = token->name,
                                    .topics = token->topics,
-                                   .expires_ms = token->expires_ms};
+                                   .expires_ms = token->expires_ms,
+                                   .may_cancel = token->may_cancel};
 }
 
 const struct token *service_valid_token(const struct token *token)

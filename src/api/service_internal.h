@@ -285,6 +285,12 @@ void service_message_explain(void *context, uint64_t ticket, enum backend_consis
 void service_message_retry(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
 void service_message_discard(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
 
+/* service_selection.c */
+void service_messages_cancel(void *context, uint64_t ticket,
+                             const struct backend_selection *selection);
+void service_messages_erase(void *context, uint64_t ticket,
+                            const struct backend_selection *selection);
+
 /* service_request.c */
 void service_message_request(void *context, uint64_t ticket, enum backend_consistency consistency,
                              uint64_t id, uint32_t publisher_id);

@@ -2,7 +2,8 @@
  *
  * The ids and times of a request are first translated into positions. Then the replay is recorded
  * in the log, and the leader runs it step by step (leader/maintenance). A dry run reads the same
- * messages without recording anything, slice by slice, so that no view stays open for long. */
+ * messages without recording anything, slice by slice, so that no view stays open for long.
+ * A replay that passes its publisher's filter is counted in the same way before it starts. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -17,10 +18,12 @@ enum {
     SLICE = 512, /* Deliveries read from one view. */
     /* A dry run stops counting after this time, because the client waits. */
     DRY_RUN_MS = 5000,
+    START_MS = 1000, /* The same for the count before a start. */
 };
 
 /* Progress of one request. */
 struct replay_work {
+    struct service *service;
     struct backend_replay ask;
     struct author author;
     struct idempotency idempotency; /* Its key is empty if there is none. */
@@ -28,9 +31,12 @@ struct replay_work {
     struct replay job; /* With positions instead of ids and times. */
     struct filter *filter;
     bool located;
-    uint64_t from; /* The next position to read. */
+    bool more;       /* The count goes on with another slice. */
+    bool has_filter; /* The publisher has one. */
+    uint64_t from;   /* The next position to read. */
     uint64_t matched;
     uint64_t last_id;        /* Of those. */
+    uint64_t outside_filter; /* Of those. */
     uint64_t sample[SAMPLE]; /* Ids. */
     uint32_t sample_count;
     uint64_t deadline_ms;
@@ -139,6 +145,7 @@ static int locate(struct service_read *read, struct view *view, struct error *er
     if (rc == 0 && work->job.request.action == REPLAY_SEND && work->job.upto >= pipeline.next)
         work->job.upto = pipeline.next - 1;
     work->located = rc == 0;
+    work->has_filter = rc == 0 && pipeline.publisher.options.filter.length > 0;
     work->from = work->job.from;
     return rc;
 }
@@ -154,6 +161,7 @@ static void count(struct replay_work *work, const struct feed_item *items, uint3
         if (work->sample_count < SAMPLE)
             work->sample[work->sample_count++] = message->id;
         work->matched++;
+        work->outside_filter += items[i].excluded;
         work->last_id = message->id;
     }
 }
@@ -175,11 +183,6 @@ static int run_slice(struct service_read *read, struct view *view, struct error 
     arena_close(&scratch);
     work->from = upto + 1;
     return rc;
-}
-
-static bool is_finished(const struct replay_work *work)
-{
-    return work->from > work->job.upto || clock_ms() > work->deadline_ms;
 }
 
 /* A count that is cut short stands for all messages up to the end of the range. */
@@ -216,45 +219,26 @@ static int fill_sample(struct service_read *read, struct view *view, struct erro
     read->result.messages.all = messages;
     read->result.messages.count = filled;
     read->result.messages.matched = work->matched;
+    read->result.outside_filter = work->outside_filter;
     read->result.messages.incomplete = work->from <= work->job.upto;
     return rc == 0
                ? find_last_id(view, work, &read->result.messages.last_id, &read->job.arena, error)
                : rc;
 }
 
-static int run_dry_run(struct service_read *read, struct view *view, struct error *error)
+static int run_count(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
     int rc = 0;
     if (!work->located)
         rc = locate(read, view, error);
-    if (rc == 0)
+    if (rc == 0 && (work->ask.dry_run || (work->has_filter && replay_passes_filter(&work->job)))) {
         rc = run_slice(read, view, error);
-    if (rc == 0 && is_finished(work))
+        work->more = work->from <= work->job.upto && clock_ms() <= work->deadline_ms;
+    }
+    if (rc == 0 && work->ask.dry_run && !work->more)
         rc = fill_sample(read, view, error);
     return rc;
-}
-
-static struct service_read *work_read(struct service *service, uint64_t ticket,
-                                      struct replay_work *work,
-                                      bool (*then)(struct service_read *read));
-
-static bool dry_run_then(struct service_read *read)
-{
-    struct replay_work *work = read->data;
-    if (read->result.code == 0 && !is_finished(work)) {
-        service_read_submit(work_read(read->service, read->ticket, work, dry_run_then),
-                            BACKEND_LINEARIZABLE);
-        read->data = NULL;
-        return true;
-    }
-    work_free_texts(work);
-    return false;
-}
-
-static int run_locate(struct service_read *read, struct view *view, struct error *error)
-{
-    return locate(read, view, error);
 }
 
 /* ---- Recorded replays ---- */
@@ -282,17 +266,31 @@ static int run_replay(struct service_read *read, struct view *view, struct error
     return rc == 0 ? run_list(read, view, error) : rc;
 }
 
-static void on_changed(void *context, uint64_t ticket, int code, uint64_t index,
-                       const struct command_result *result)
+static void answer_change(struct service *service, uint64_t ticket, int code, uint64_t index,
+                          const struct command_result *result, uint64_t outside_filter)
 {
-    struct service *service = context;
     bool repeated = code == 0 && result->code == ERR_EXISTS;
     if (!repeated && service_failed(service, ticket, code, result, NULL))
         return;
     struct service_read *read = service_read_new(service, ticket, run_replay);
     read->id = result->id;
     read->result.publishers.replayed = repeated;
+    read->result.outside_filter = outside_filter;
     service_read_behind(read, index);
+}
+
+static void on_cancelled(void *context, uint64_t ticket, int code, uint64_t index,
+                         const struct command_result *result)
+{
+    answer_change(context, ticket, code, index, result, 0);
+}
+
+static void on_started(void *context, uint64_t ticket, int code, uint64_t index,
+                       const struct command_result *result)
+{
+    struct replay_work *work = context;
+    answer_change(work->service, ticket, code, index, result, work->outside_filter);
+    free(work);
 }
 
 /* Records the replay, now that its positions are known. */
@@ -307,7 +305,7 @@ static bool start_then(struct service_read *read)
                                          .wanted = work->job.wanted,
                                          .filter = work->ask.filter,
                                          .detailed = work->job.detailed,
-                                         .request = work->ask.request};
+                                         .request = work->job.request};
     if (work->idempotency.key.length > 0)
         start.idempotency = &work->idempotency;
     if (read->result.code == 0)
@@ -317,7 +315,8 @@ static bool start_then(struct service_read *read)
         command_replay_start_encode(proposer_begin(service->parts.proposer), clock_wall_ms(),
                                     &start);
         proposer_sign(service->parts.proposer, &work->author);
-        proposer_end(service->parts.proposer, on_changed, service, read->ticket);
+        proposer_end(service->parts.proposer, on_started, work, read->ticket);
+        read->data = NULL;
     }
     work_free_texts(work);
     return proposes;
@@ -325,15 +324,28 @@ static bool start_then(struct service_read *read)
 
 /* ---- Requests ---- */
 
-static struct service_read *work_read(struct service *service, uint64_t ticket,
-                                      struct replay_work *work,
-                                      bool (*then)(struct service_read *read))
+static bool count_then(struct service_read *read);
+
+static void count_submit(struct replay_work *work, uint64_t ticket)
 {
-    struct service_read *read =
-        service_read_new(service, ticket, work->ask.dry_run ? run_dry_run : run_locate);
+    struct service_read *read = service_read_new(work->service, ticket, run_count);
     read->data = work;
-    read->then = then;
-    return read;
+    read->then = count_then;
+    service_read_submit(read, BACKEND_LINEARIZABLE);
+}
+
+static bool count_then(struct service_read *read)
+{
+    struct replay_work *work = read->data;
+    if (read->result.code == 0 && work->more) {
+        read->data = NULL;
+        count_submit(work, read->ticket);
+        return true;
+    }
+    if (!work->ask.dry_run)
+        return start_then(read);
+    work_free_texts(work);
+    return false;
 }
 
 static const char too_new[] =
@@ -356,10 +368,11 @@ static bool simplify(struct replay *job)
            request->text.length == 0;
 }
 
-static struct replay_work *work_new(const struct service *service, const struct backend_replay *ask)
+static struct replay_work *work_new(struct service *service, const struct backend_replay *ask)
 {
     struct filter_error fault;
     struct replay_work *work = memory_new_zeroed(1, sizeof *work);
+    work->service = service;
     work->ask = *ask;
     work->ask.filter = arena_copy(&work->texts, ask->filter);
     work->ask.request.key = arena_copy(&work->texts, ask->request.key);
@@ -372,7 +385,7 @@ static struct replay_work *work_new(const struct service *service, const struct 
         work->idempotency = *ask->idempotency;
         work->idempotency.key = arena_copy(&work->texts, ask->idempotency->key);
     }
-    work->deadline_ms = clock_ms() + DRY_RUN_MS;
+    work->deadline_ms = clock_ms() + (ask->dry_run ? DRY_RUN_MS : START_MS);
     work->job = (struct replay){.publisher_id = ask->publisher_id,
                                 .filter = work->ask.filter,
                                 .detailed = true,
@@ -390,7 +403,15 @@ void service_replay_start(void *context, uint64_t ticket, const struct backend_r
         service_refuse(service, ticket, service_level_code(service), "filter", detail);
         return;
     }
+    bool knows_filters = catalog_identity(service->parts.catalog)->level >= FEATURE_LEVEL_FILTERS;
+    if (!knows_filters && replay->request.apply_filter &&
+        (replay->request.states >> DELIVERY_FILTERED & 1u) != 0) {
+        service_refuse(service, ticket, service_level_code(service), "apply_filter",
+                       FEATURE_LEVEL_NEEDED("apply_filter", 6, "0.5.0"));
+        return;
+    }
     struct replay_work *work = work_new(service, replay);
+    work->job.request.apply_filter &= knows_filters; /* Without that state it changes nothing. */
     if (catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_REPLAYS &&
         !simplify(&work->job)) {
         work_free_texts(work);
@@ -398,9 +419,7 @@ void service_replay_start(void *context, uint64_t ticket, const struct backend_r
         service_refuse(service, ticket, service_level_code(service), NULL, too_new);
         return;
     }
-    service_read_submit(
-        work_read(service, ticket, work, replay->dry_run ? dry_run_then : start_then),
-        BACKEND_LINEARIZABLE);
+    count_submit(work, ticket);
 }
 
 void service_replay_list(void *context, uint64_t ticket, enum backend_consistency consistency,
@@ -430,5 +449,5 @@ void service_replay_cancel(void *context, uint64_t ticket, uint32_t id)
     }
     command_id_encode(proposer_begin(service->parts.proposer), COMMAND_REPLAY_CANCEL,
                       clock_wall_ms(), id);
-    service_propose(service, on_changed, ticket);
+    service_propose(service, on_cancelled, ticket);
 }

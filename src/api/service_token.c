@@ -163,6 +163,12 @@ void service_token_create(void *context, uint64_t ticket, const struct token *to
                                : FEATURE_LEVEL_NEEDED("The role subscribe", 5, "0.4.0"));
         return;
     }
+    if (token->may_cancel &&
+        catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_CANCEL) {
+        service_refuse(service, ticket, service_level_code(service), "may_cancel",
+                       FEATURE_LEVEL_NEEDED("A token that may cancel", 6, "0.5.0"));
+        return;
+    }
     struct token_wait *wait = wait_new(service, ticket);
     rc = create(wait, token, &error);
     if (rc != 0) {

@@ -83,6 +83,8 @@ static uint32_t changed_publisher(const struct applied *applied)
     case COMMAND_RETRY:
     case COMMAND_DISCARD:
         return applied->decision.publisher_id;
+    case COMMAND_CANCEL:
+        return 0;
     case COMMAND_REPLAY_STEP:
         return (uint32_t)applied->result->id;
     default:
@@ -98,6 +100,9 @@ static void apply_decision(struct leadership *leadership, const struct applied *
         return; /* Nothing has changed. */
     if (applied->type == COMMAND_DISCARD && result->position != 0)
         scheduler_released(leadership->scheduler, result->topic_id, result->position);
+    if (applied->type == COMMAND_CANCEL)
+        scheduler_released(leadership->scheduler, result->topic_id,
+                           result->position + result->count - 1);
     if (leadership->phase == PHASE_LOADING)
         leadership->decided_ms = applied->time_ms;
     if (publisher_id != 0)
@@ -106,12 +111,21 @@ static void apply_decision(struct leadership *leadership, const struct applied *
         scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
 }
 
+static void apply_erasure(struct leadership *leadership, const struct applied *applied)
+{
+    if (applied->erase.kind != RECORDS_MESSAGES)
+        return;
+    if (leadership->phase == PHASE_LOADING)
+        leadership->decided_ms = applied->time_ms;
+    scheduler_erased(leadership->scheduler, &applied->erase, applied->time_ms);
+}
+
 void leadership_apply(struct leadership *leadership, const struct applied *applied)
 {
     const struct command_result *result = applied->result;
     if (leadership->scheduler == NULL)
         return;
-    if (result->dropped > 0) {
+    if (result->dropped > 0 || result->unparked) {
         if (leadership->phase == PHASE_LOADING)
             leadership->decided_ms = applied->time_ms;
         scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
@@ -133,6 +147,9 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
             scheduler_released(leadership->scheduler, (uint32_t)result->id,
                                result->position + result->count - 1);
         break;
+    case COMMAND_ERASE:
+        apply_erasure(leadership, applied);
+        break;
     case COMMAND_TOPIC_CREATE:
         add_topic(leadership, (uint32_t)result->id);
         break;
@@ -141,6 +158,7 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
         break;
     case COMMAND_RETRY:
     case COMMAND_DISCARD:
+    case COMMAND_CANCEL:
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
     case COMMAND_REPLAY_STEP:

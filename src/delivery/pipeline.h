@@ -161,6 +161,10 @@ uint32_t pipeline_options_version(const struct pipeline *pipeline);
 void pipeline_published(struct pipeline *pipeline, uint64_t last_position);
 /* The store's `next` is this one. The refused grant that has shown it restarts the feed. */
 void pipeline_passed(struct pipeline *pipeline, uint64_t next);
+/* These messages of its topic were erased. Returns whether a request with one of them is under way:
+ * requests that have not gone out are then no longer admitted. */
+bool pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
+                     uint64_t now_ms);
 /* Messages behind the last position were proposed, and will be stored with these positions or not
  * at all. The next step may grant them behind that command, in the same entry. Messages that it
  * does not grant wait until they are published. Borrows them. */

@@ -9,6 +9,7 @@
  *   pipeline_applied.c  results of proposed commands
  *   pipeline_result.c   results of requests
  *   pipeline_expiry.c   messages that are too old to be sent
+ *   pipeline_erased.c   open messages that were erased
  *   pipeline_outage.c   probes and connection checks while the circuit is open
  *   pipeline_link.c     what a link tells another Postoffice, and learns from it
  *
@@ -141,6 +142,7 @@ struct pipeline {
         struct parked_cache cache;
     } parked;
     struct slots slots;
+    bool has_erased; /* One of the slots may be erased. */
     uint32_t joined; /* The index of the slot that a sequence was last continued with. */
     struct order order;
     struct {
@@ -321,6 +323,11 @@ void expiry_count(struct pipeline *pipeline, uint32_t count);
 /* Settles the expired messages of a publisher that is held. Returns when to go on: UINT64_MAX for
  * never, and 0 for its next event, until which its messages must stay in memory. */
 uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
+
+/* ---- pipeline_erased.c ---- */
+
+/* Frees the erased slots that wait for neither a command nor a request. */
+void erased_release(struct pipeline *pipeline, uint64_t now_ms);
 
 /* ---- pipeline_outage.c ---- */
 

@@ -52,9 +52,11 @@ void link_reset(struct pipeline *pipeline)
 static bool is_idle(const struct pipeline *pipeline)
 {
     const struct feed *feed = &pipeline->feed;
-    return pipeline->slots.used == 0 && pipeline->order.waits == 0 &&
-           feed->next > feed->last_position && !pipeline->reload.needs_counts &&
-           pipeline->link.replay != REPLAY_PROPOSED;
+    /* The last messages may have been removed before their turn. */
+    bool has_all = feed->next > feed->last_position ||
+                   (pipeline_waits_for_messages(pipeline) && feed->ahead.count + feed->grants == 0);
+    return pipeline->slots.used == 0 && pipeline->order.waits == 0 && has_all &&
+           !pipeline->reload.needs_counts && pipeline->link.replay != REPLAY_PROPOSED;
 }
 
 static uint64_t plan_beat(struct pipeline *pipeline, bool stopped, uint64_t now_ms)

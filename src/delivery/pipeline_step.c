@@ -407,6 +407,8 @@ void pipeline_step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_e
     /* An idle publisher has none, and it must not move during a step. */
     if (pipeline->memory.positions != NULL)
         reserve_positions(pipeline);
+    if (pipeline->has_erased)
+        erased_release(pipeline, now_ms);
     step(pipeline, now_ms, ret_effects);
     if (pipeline->feed.early)
         drop_early(&pipeline->feed);

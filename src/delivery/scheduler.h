@@ -68,6 +68,9 @@ void scheduler_released(struct scheduler *scheduler, uint32_t topic_id, uint64_t
 void scheduler_decided(struct scheduler *scheduler, uint32_t publisher_id, uint64_t now_ms);
 /* The same for all publishers of a topic. */
 void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms);
+/* These messages were erased. */
+void scheduler_erased(struct scheduler *scheduler, const struct command_records *erased,
+                      uint64_t now_ms);
 /* A stale grant has shown the publisher's `next`, which retention may have moved. */
 void scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next);
 

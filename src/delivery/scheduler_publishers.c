@@ -178,6 +178,22 @@ void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id, uin
     decided(scheduler, publisher, now_ms);
 }
 
+void scheduler_erased(struct scheduler *scheduler, const struct command_records *erased,
+                      uint64_t now_ms)
+{
+    struct delivery_topic *topic = table_get(&scheduler->topics, erased->topic_id);
+    struct delivery_publisher *publisher;
+    if (topic == NULL)
+        return;
+    message_cache_drop(&scheduler->cache, &topic->cached);
+    LIST_FOREACH(publisher, &topic->publishers, link)
+    {
+        if (pipeline_erased(publisher->pipeline, erased->ids, erased->count, now_ms))
+            recall(scheduler, pipeline_id(publisher->pipeline));
+        scheduler_queue_step(scheduler, publisher);
+    }
+}
+
 void scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next)
 {
     struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);

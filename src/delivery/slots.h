@@ -41,6 +41,7 @@ struct slot {
     bool old_target;               /* Sent to a target that was replaced meanwhile. */
     bool repeated;  /* Sent again under the same grant, because the first connection was stale. */
     bool withdrawn; /* SETTLING without an outcome. */
+    bool erased;    /* The store does not have it any more. */
     uint32_t options_version; /* Of the options that it is sent with, ... */
     uint64_t dispatched_ms;   /* ... at this time, ... */
     uint32_t number;          /* ... as this request of the pace, ... */

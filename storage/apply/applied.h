@@ -36,6 +36,7 @@ struct applied {
         struct command_decision_step decision_step; /* Their steps. */
         struct token token_create;                  /* With its id. */
         struct link_key link_forget;
+        struct command_records erase;
         struct {
             uint32_t count;
             const struct message *all; /* With ids and times. */

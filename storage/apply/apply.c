@@ -43,6 +43,10 @@ static apply_function *find(uint8_t type)
         return apply_release;
     case COMMAND_EXPIRE:
         return apply_expire;
+    case COMMAND_CANCEL:
+        return apply_cancel;
+    case COMMAND_ERASE:
+        return apply_erase;
     case COMMAND_UNPARK:
         return apply_unpark;
     case COMMAND_RETRY:

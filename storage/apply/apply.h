@@ -40,11 +40,13 @@ apply_function apply_outcomes;
 /* apply_order.c */
 apply_function apply_unpark;
 /* apply_decision.c */
-apply_function apply_retry, apply_discard, apply_retry_step, apply_discard_step;
+apply_function apply_retry, apply_discard, apply_retry_step, apply_discard_step, apply_cancel;
 /* apply_release.c */
 apply_function apply_release;
 /* apply_expire.c */
 apply_function apply_expire;
+/* apply_erase.c */
+apply_function apply_erase;
 /* apply_replay.c */
 apply_function apply_replay_start, apply_replay_step, apply_replay_cancel;
 /* apply_token.c */
@@ -62,13 +64,21 @@ int clock_put_leaps(struct store *store, const struct clock_leaps *leaps, struct
 /* Gives the topic's next position to a message. */
 void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair);
 
-/* Removes what the topic's `when_full` allows, so that so many bytes may fit its limit. Adds the
- * deliveries that it discards to *dropped. Writes the entry's messages: apply_expire.c. */
+/* Removes what the topic's `when_full` allows, so that so many bytes may fit its limit. Sets
+ * `dropped` and `unparked` of the result. Writes the entry's messages: apply_expire.c. */
 int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
-                    uint32_t *dropped, struct error *error);
+                    struct command_result *result, struct error *error);
+/* Removes up to EXPIRE_MAX messages, ascending by position, with all their rows. Their deliveries
+ * must be settled or pending; pending ones count as filtered: apply_expire.c. */
+struct expired;
+int topic_remove(struct store *store, struct topic_state *topic, const struct expired *messages,
+                 uint32_t count, struct command_result *result, struct error *error);
 
-/* Gives a position to a scheduled message before it is due: apply_release.c. */
+/* Cancels a scheduled message, which gives it a position before it is due: apply_release.c. */
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position, struct error *error);
+/* Takes a message out of its topic's schedule. */
+int schedule_remove(struct store *store, struct topic_state *topic, uint64_t due_ms, uint64_t id,
+                    struct error *error);
 
 /* Applies a command with `function` and stores its link's mark, or does neither: apply_link.c. */
 int link_apply(struct store *store, const struct command *command, apply_function *function,
@@ -104,6 +114,10 @@ int order_unpark(struct store *store, struct publisher_state *publisher, uint64_
  * Borrows. apply_delivery.c. */
 int row_of_open(struct store *store, uint32_t publisher_id, const struct open_position *open,
                 struct delivery_row *ret_row, struct error *error);
+
+/* Makes an open position a retry that is due at once. apply_delivery.c. */
+int delivery_withdraw(struct store *store, struct publisher_state *publisher,
+                      struct open_position *open, struct error *error);
 
 /* Counts a settled delivery of a replay by its result. Does nothing for other deliveries, or if the
  * replay has counted it before. */

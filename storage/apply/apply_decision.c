@@ -4,10 +4,11 @@
  *     discarded before its turn  --retry--> pending
  *     retrying                   --retry--> retrying, due now
  *     pending, parked, retrying, dead, ambiguous --discard--> discarded
- *     scheduled --discard--> discarded, at all publishers together
+ *     scheduled --discard--> cancelled: discarded at all publishers, also at later ones
  *
  * An open delivery cannot be retried or discarded: it is being sent, and its outcome decides. */
 #include "storage/apply/apply.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/outcome.h"
 #include "storage/tables/position.h"
@@ -16,7 +17,10 @@
 struct subject {
     struct publisher_state *publisher;
     uint64_t position;
-    uint64_t key; /* The hash of its message's key; 0: none, or unknown. */
+    uint64_t key;   /* The hash of its message's key; 0: none, or unknown. */
+    bool cancelled; /* The command names its message, which is cancelled. */
+    /* The message's id if the publisher is not named, so that its filter holds; else 0. */
+    uint64_t filtered_id;
 };
 
 /* Sets *ret_code to 0 on success, ERR_EXISTS if there was nothing to do, and ERR_BUSY or
@@ -107,7 +111,25 @@ static int undo_ahead(struct store *store, const struct subject *subject,
     publisher->progress.ahead--;
     publisher->progress.discarded--;
     machine_touch_publisher(store, publisher);
-    return rc;
+    return rc == 0 && subject->cancelled
+               ? cancellation_lift(&store->transaction, publisher->id, subject->position, error)
+               : rc;
+}
+
+/* Without a row, only a message that was cancelled before the publisher came can be retried. */
+static int retry_rowless(struct store *store, const struct subject *subject, int *ret_code,
+                         struct error *error)
+{
+    const struct publisher_state *publisher = subject->publisher;
+    bool holds = false;
+    int rc = 0;
+    if (subject->cancelled && subject->position >= publisher->progress.next)
+        rc = cancellation_holds(&store->transaction, publisher->id, subject->position, &holds,
+                                error);
+    *ret_code = holds ? 0 : ERR_CONFLICT;
+    return rc == 0 && holds
+               ? cancellation_lift(&store->transaction, publisher->id, subject->position, error)
+               : rc;
 }
 
 static int retry(struct store *store, const struct subject *subject, int *ret_code,
@@ -118,14 +140,19 @@ static int retry(struct store *store, const struct subject *subject, int *ret_co
     int rc = row_to_change(store, subject, &row, ret_code, error);
     if (*ret_code != 0)
         return 0;
-    if (rc == ERR_NOT_FOUND) {
-        *ret_code = ERR_CONFLICT;
-        return 0;
-    }
+    if (rc == ERR_NOT_FOUND)
+        return retry_rowless(store, subject, ret_code, error);
     if (rc != 0)
         return rc;
     if (row.state == DELIVERY_DISCARDED && subject->position >= publisher->progress.next)
         return undo_ahead(store, subject, &row, error);
+    /* It may have been discarded before the filter has seen it. */
+    if (row.state == DELIVERY_DISCARDED && subject->filtered_id != 0 &&
+        message_is_excluded(&store->transaction, subject->filtered_id,
+                            machine_filter(store, publisher))) {
+        *ret_code = ERR_CONFLICT;
+        return 0;
+    }
     bool waits = row.state == DELIVERY_RETRYING;
     bool holds = waits || (row.state == DELIVERY_AMBIGUOUS && publisher->on_poison == POISON_BLOCK);
     row.budget_from = budget_reset(row.attempts);
@@ -257,12 +284,13 @@ static int place_scheduled(struct store *store, const struct command_decision *d
     const struct topic_state *topic = machine_topic(store, place->topic_id);
     if (decoded->publisher_id != 0)
         result->code = ERR_INVALID;
-    else if (topic->row.publishers == 0)
+    else if (topic->row.publishers == 0 && store->level < FEATURE_LEVEL_CANCEL)
         result->code = ERR_CONFLICT;
     if (result->code != 0)
         return 0;
     int rc = release_early(store, decoded->message_id, &place->position, error);
     result->position = place->position;
+    result->count = topic->row.publishers == 0;
     return rc;
 }
 
@@ -288,7 +316,10 @@ static int decision(struct store *store, const struct command *command, decide_f
         result->code = ERR_CONFLICT;
     if (rc != 0 || result->code != 0)
         return rc;
-    struct subject subject = {.position = place.position, .key = place.key};
+    struct subject subject = {.position = place.position,
+                              .key = place.key,
+                              .cancelled = place.cancelled,
+                              .filtered_id = decoded.publisher_id == 0 ? decoded.message_id : 0};
     result->id = decoded.message_id;
     result->topic_id = place.topic_id;
     return decoded.publisher_id == 0
@@ -307,6 +338,45 @@ int apply_discard(struct store *store, const struct command *command, struct com
                   struct error *error)
 {
     return decision(store, command, discard, result, error);
+}
+
+/* ---- Scheduled messages ---- */
+
+static int cancel(struct store *store, uint64_t id, struct command_result *result,
+                  struct error *error)
+{
+    struct message_place place;
+    struct subject subject = {0};
+    int rc = message_place(&store->transaction, id, &place, error);
+    if (rc != 0 || place.topic_id != result->topic_id || place.position != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = release_early(store, id, &subject.position, error);
+    if (result->count++ == 0)
+        result->position = subject.position;
+    return rc == 0 ? decide_all(store, discard, place.topic_id, subject,
+                                &(struct command_result){0}, error)
+                   : rc;
+}
+
+int apply_cancel(struct store *store, const struct command *command, struct command_result *result,
+                 struct error *error)
+{
+    struct command_records records;
+    int rc = command_records_decode(command->body, &store->arena, &records);
+    if (rc != 0)
+        return command_error(error, rc, "cancel");
+    if (records.kind != RECORDS_MESSAGES)
+        result->code = ERR_INVALID;
+    else if (machine_topic(store, records.topic_id) == NULL)
+        result->code = ERR_NOT_FOUND;
+    if (result->code != 0)
+        return 0;
+    result->topic_id = records.topic_id;
+    result->id = records.audit_id;
+    rc = machine_write_messages(store, error);
+    for (uint32_t i = 0; rc == 0 && i < records.count; i++)
+        rc = cancel(store, records.ids[i], result, error);
+    return rc;
 }
 
 /* ---- All in a state ---- */

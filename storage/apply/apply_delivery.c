@@ -7,8 +7,10 @@
  *                             +----withdraw---> retrying, due at once */
 #include "storage/apply/apply.h"
 #include "storage/apply/change_log.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/log_walk.h"
+#include "storage/tables/position.h"
 
 /* ---- Grant ---- */
 
@@ -94,7 +96,30 @@ static int grant_check(const struct store *store, const struct command_grant *gr
     if (publisher->ordering == ORDERING_STRICT && grant->open_count > 0 &&
         order_holds_strict(publisher))
         return ERR_CONFLICT;
+    if (grant->from <= progress->removed_upto)
+        return 0; /* grant_check_removed() counts. */
     return grant_adds_up(grant, &topic->row, progress) ? 0 : ERR_INVALID;
+}
+
+/* Checks that no message was removed before its turn since the proposer has read it. Positions never
+ * come back, so it is enough to count them. */
+static int grant_check_removed(struct store *store, const struct publisher_state *publisher,
+                               const struct command_grant *grant, int *ret_code,
+                               struct error *error)
+{
+    struct log_walk walk = {0};
+    struct log_pair pair;
+    uint64_t count = 0;
+    int rc = machine_write_messages(store, error);
+    if (rc == 0)
+        rc = log_walk_open(&store->transaction, publisher->topic_id, grant->from, &walk, error);
+    while (rc == 0 && count <= grant->examined && (rc = log_walk_next(&walk, &pair, error)) == 0 &&
+           pair.position <= grant->upto)
+        count++;
+    log_walk_close(&walk);
+    if (count != grant->examined)
+        *ret_code = ERR_STALE;
+    return rc == ERR_END || record_is_lost(&store->transaction, rc) ? 0 : rc;
 }
 
 /* Checks a grant that leaves nothing to examine but ends before the topic's last position. That is
@@ -180,6 +205,56 @@ static int grant_check_discarded(struct store *store, const struct publisher_sta
     return rc == ERR_END ? 0 : rc;
 }
 
+/* Finds out whether the position has no row, and a cancellation that holds. */
+static int is_cancelled(struct store *store, const struct publisher_state *publisher,
+                        uint64_t position, bool *ret_cancelled, struct error *error)
+{
+    struct transaction *transaction = &store->transaction;
+    struct delivery_row row;
+    struct log_walk walk = {0};
+    struct log_pair pair = {0};
+    struct message_place place = {0};
+    *ret_cancelled = false;
+    int rc = delivery_row_get(transaction, publisher->id, position, &row, error);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    rc = machine_write_messages(store, error);
+    if (rc == 0)
+        rc = log_walk_open(transaction, publisher->topic_id, position, &walk, error);
+    if (rc == 0)
+        rc = log_walk_next(&walk, &pair, error);
+    log_walk_close(&walk);
+    if (rc == 0 && pair.position == position)
+        rc = message_place(transaction, pair.id, &place, error);
+    if (rc == 0 && place.cancelled)
+        rc = cancellation_holds(transaction, publisher->id, position, ret_cancelled, error);
+    return rc == ERR_END || rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* Makes that check, which comes last, and then discards the cancelled messages that have no row. */
+static int grant_take_discarded(struct store *store, struct publisher_state *publisher,
+                                const struct command_grant *grant, int *ret_code,
+                                struct error *error)
+{
+    if (grant->discarded_count == 0 || store->level < FEATURE_LEVEL_CANCEL)
+        return grant_check_discarded(store, publisher, grant, ret_code, error);
+    uint64_t *recorded = arena_take(&store->arena, grant->discarded_count * sizeof *recorded);
+    bool *cancelled = arena_take(&store->arena, grant->discarded_count * sizeof *cancelled);
+    struct command_grant rest = {.from = grant->from, .upto = grant->upto, .discarded = recorded};
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < grant->discarded_count; i++) {
+        rc = is_cancelled(store, publisher, grant->discarded[i], &cancelled[i], error);
+        if (!cancelled[i])
+            recorded[rest.discarded_count++] = grant->discarded[i];
+    }
+    if (rc == 0)
+        rc = grant_check_discarded(store, publisher, &rest, ret_code, error);
+    for (uint32_t i = 0; rc == 0 && *ret_code == 0 && i < grant->discarded_count; i++)
+        if (cancelled[i])
+            rc = delivery_discard(store, publisher, grant->discarded[i], 0, &(bool){false}, error);
+    return rc;
+}
+
 static int grant_carry_out(struct store *store, struct publisher_state *publisher,
                            const struct command_grant *grant, struct error *error)
 {
@@ -220,11 +295,13 @@ int apply_grant(struct store *store, const struct command *command, struct comma
     }
     if (result->code != 0)
         return 0;
-    rc = grant_check_end(store, publisher, &grant, &result->code, error);
+    rc = grant.from <= publisher->progress.removed_upto
+             ? grant_check_removed(store, publisher, &grant, &result->code, error)
+             : grant_check_end(store, publisher, &grant, &result->code, error);
     if (rc == 0 && result->code == 0)
         rc = grant_check_keys(store, publisher, &grant, &result->code, error);
     if (rc == 0 && result->code == 0)
-        rc = grant_check_discarded(store, publisher, &grant, &result->code, error);
+        rc = grant_take_discarded(store, publisher, &grant, &result->code, error);
     if (rc != 0 || result->code != 0)
         return rc;
     result->id = publisher->id;
@@ -312,8 +389,8 @@ int row_of_open(struct store *store, uint32_t publisher_id, const struct open_po
     return rc;
 }
 
-static int withdraw(struct store *store, struct publisher_state *publisher,
-                    struct open_position *open, struct error *error)
+int delivery_withdraw(struct store *store, struct publisher_state *publisher,
+                      struct open_position *open, struct error *error)
 {
     struct delivery_row row;
     int rc = row_of_open(store, publisher->id, open, &row, error);
@@ -347,7 +424,7 @@ int apply_withdraw(struct store *store, const struct command *command,
         struct open_position *open = progress_find_open(&publisher->progress, back.positions[i]);
         if (open == NULL)
             continue;
-        rc = withdraw(store, publisher, open, error);
+        rc = delivery_withdraw(store, publisher, open, error);
         result->count++;
     }
     result->id = publisher->id;

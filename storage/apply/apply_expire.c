@@ -2,36 +2,74 @@
  * counting them. */
 #include "storage/apply/apply.h"
 #include "storage/apply/change_log.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/expiry.h"
 #include "storage/tables/log_walk.h"
 #include "storage/tables/outcome.h"
+#include "storage/tables/position.h"
 
 /* ---- The publishers' rows ---- */
 
-static int delivery_row_forget(struct store *store, uint32_t publisher_id, uint64_t position,
-                               struct error *error)
+/* Counts a parked message as filtered. Its row, which says otherwise, is removed next. */
+static int filter_parked(struct store *store, struct publisher_state *publisher,
+                         const struct expired *message, struct command_result *result,
+                         struct error *error)
 {
-    struct delivery_row row;
-    int rc = delivery_row_get(&store->transaction, publisher_id, position, &row, error);
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    rc = delivery_row_unindex(&store->transaction, publisher_id, position, &row, error);
-    return rc == 0 ? delivery_row_delete(&store->transaction, publisher_id, position, error) : rc;
+    bool parked;
+    bool done = false;
+    int rc = parked_is(&store->transaction, &publisher->progress, publisher->id, message->key,
+                       message->position, &parked, error);
+    if (rc != 0 || !parked)
+        return record_is_lost(&store->transaction, rc) ? 0 : rc;
+    rc = delivery_discard(store, publisher, message->position, message->key, &done, error);
+    publisher->progress.discarded -= done;
+    publisher->progress.filtered += done;
+    result->unparked |= done;
+    return rc;
 }
 
-static int publishers_forget(struct store *store, const struct expiry *expiry,
-                             const uint64_t *positions, struct error *error)
+/* Counts a message that is removed before its turn, as its grant would have. */
+static void pass_removed(struct store *store, struct publisher_state *publisher, uint64_t position,
+                         bool discarded)
+{
+    struct progress *progress = &publisher->progress;
+    progress->passed++;
+    progress->ahead -= discarded;
+    progress->filtered += !discarded;
+    if (position > progress->removed_upto)
+        progress->removed_upto = position;
+    machine_touch_publisher(store, publisher);
+}
+
+static int delivery_forget(struct store *store, struct publisher_state *publisher,
+                           const struct expired *message, struct error *error)
+{
+    struct transaction *transaction = &store->transaction;
+    uint64_t position = message->position;
+    struct delivery_row row;
+    int rc =
+        message->cancelled ? cancellation_forget(transaction, publisher->id, position, error) : 0;
+    if (rc == 0)
+        rc = delivery_row_get(transaction, publisher->id, position, &row, error);
+    if (position >= publisher->progress.next)
+        pass_removed(store, publisher, position, rc == 0);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = delivery_row_unindex(transaction, publisher->id, position, &row, error);
+    return rc == 0 ? delivery_row_delete(transaction, publisher->id, position, error) : rc;
+}
+
+/* No row is removed before all are unparked: a position without a row may look parked. */
+static int publisher_forget(struct store *store, struct publisher_state *publisher,
+                            const struct expired *messages, uint32_t count,
+                            struct command_result *result, struct error *error)
 {
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++) {
-        uint32_t id = expiry->publishers[i].id;
-        for (uint32_t k = 0; rc == 0 && k < expiry->count; k++)
-            rc = delivery_row_forget(store, id, positions[k], error);
-        if (rc == 0)
-            rc = outcome_remove(&store->transaction, machine_scratch(store), id, positions,
-                                expiry->count, error);
-    }
+    for (uint32_t i = 0; rc == 0 && i < count && machine_filter(store, publisher) != NULL; i++)
+        rc = filter_parked(store, publisher, &messages[i], result, error);
+    for (uint32_t i = 0; rc == 0 && i < count; i++)
+        rc = delivery_forget(store, publisher, &messages[i], error);
     return rc;
 }
 
@@ -107,37 +145,45 @@ static int first_left(struct store *store, uint32_t topic_id, uint64_t *ret_posi
 
 /* ---- Messages ---- */
 
-static int key_index_forget(struct store *store, const struct expiry *expiry, struct error *error)
+static int key_index_forget(struct store *store, uint32_t topic_id, const struct expired *messages,
+                            uint32_t count, struct error *error)
 {
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < expiry->count; i++) {
-        const struct expired *expired = &expiry->expired[i];
-        struct key key = key_of_key_index(expiry->topic_id, expired->key, expired->position);
-        if (expired->key != 0)
+    for (uint32_t i = 0; rc == 0 && i < count; i++) {
+        struct key key = key_of_key_index(topic_id, messages[i].key, messages[i].position);
+        if (messages[i].key != 0)
             rc = record_delete(&store->transaction, DATABASE_KEY_INDEX, key_slice(&key), error);
     }
     return rc;
 }
 
-static int expire(struct store *store, struct topic_state *topic, const struct expiry *expiry,
-                  struct error *error)
+int topic_remove(struct store *store, struct topic_state *topic, const struct expired *messages,
+                 uint32_t count, struct command_result *result, struct error *error)
 {
+    struct publisher_state *publisher;
     uint64_t numbers[EXPIRE_MAX];
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < expiry->count; i++)
-        numbers[i] = expiry->expired[i].position;
-    int rc = publishers_forget(store, expiry, numbers, error);
+    int rc = 0;
+    for (uint32_t i = 0; i < count; i++)
+        numbers[i] = messages[i].position;
+    for (uint32_t id = 0;
+         rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
+        rc = publisher_forget(store, publisher, messages, count, result, error);
+        if (rc == 0)
+            rc = outcome_remove(&store->transaction, machine_scratch(store), id, numbers, count,
+                                error);
+    }
     if (rc == 0)
-        rc = key_index_forget(store, expiry, error);
+        rc = key_index_forget(store, topic->id, messages, count, error);
     if (rc == 0)
-        rc = runs_shorten(store, topic->id, expiry->expired, expiry->count, error);
-    for (uint32_t i = 0; i < expiry->count; i++)
-        numbers[i] = expiry->expired[i].id;
+        rc = runs_shorten(store, topic->id, messages, count, error);
+    for (uint32_t i = 0; i < count; i++)
+        numbers[i] = messages[i].id;
     if (rc == 0)
-        rc = messages_remove(store, numbers, expiry->count, &bytes, error);
+        rc = messages_remove(store, numbers, count, &bytes, error);
     if (rc == 0)
         rc = first_left(store, topic->id, &topic->row.first_position, error);
-    topic->row.gone += expiry->count;
+    topic->row.gone += count;
     topic->row.bytes -= bytes < topic->row.bytes ? bytes : topic->row.bytes;
     machine_touch_topic(store, topic);
     return rc;
@@ -151,9 +197,21 @@ static struct expiry_publisher *publishers_of(struct store *store, const struct 
     *ret_count = 0;
     struct publisher_state *publisher;
     for (uint32_t id = 0; (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
-        list[(*ret_count)++] =
-            (struct expiry_publisher){.id = id, .progress = &publisher->progress};
+        list[(*ret_count)++] = (struct expiry_publisher){
+            .id = id, .progress = &publisher->progress, .filter = machine_filter(store, publisher)};
     return list;
+}
+
+/* Returns whether the delivery awaits the filter, which excludes it: removing it is no loss. */
+static bool is_unwanted(struct store *store, struct publisher_state *publisher,
+                        const struct expired *message)
+{
+    const struct filter *filter = machine_filter(store, publisher);
+    bool awaits = message->position >= publisher->progress.next;
+    if (filter != NULL && !awaits)
+        (void)parked_is(&store->transaction, &publisher->progress, publisher->id, message->key,
+                        message->position, &awaits, NULL);
+    return awaits && message_is_excluded(&store->transaction, message->id, filter);
 }
 
 /* Discards the deliveries of the messages that were found. */
@@ -166,7 +224,8 @@ static int drop(struct store *store, const struct expiry *expiry, uint32_t *drop
         for (uint32_t k = 0; rc == 0 && k < expiry->count; k++) {
             const struct expired *message = &expiry->expired[k];
             bool done = false;
-            if (message->position >= publisher->progress.start)
+            if (message->position >= publisher->progress.start &&
+                !is_unwanted(store, publisher, message))
                 rc = delivery_discard(store, publisher, message->position, message->key, &done,
                                       error);
             if (rc == ERR_CORRUPT && record_is_lost(&store->transaction, rc))
@@ -184,7 +243,7 @@ static void pass_discarded(struct store *store, const struct expiry *expiry)
         const struct expiry_publisher *publisher = &expiry->publishers[i];
         if (publisher->passed == 0)
             continue;
-        publisher->progress->next = expiry->examined_upto + 1;
+        publisher->progress->next = publisher->passed_upto + 1;
         publisher->progress->passed += publisher->passed;
         publisher->progress->ahead -= publisher->passed;
         machine_touch_publisher(store, machine_publisher(store, publisher->id));
@@ -193,7 +252,7 @@ static void pass_discarded(struct store *store, const struct expiry *expiry)
 
 /* Scans one range, and removes what it finds. */
 static int remove_range(struct store *store, struct topic_state *topic, struct expiry *expiry,
-                        uint32_t *dropped, struct error *error)
+                        struct command_result *result, struct error *error)
 {
     /* Messages of this entry are still in memory only. */
     int rc = machine_write_messages(store, error);
@@ -206,7 +265,7 @@ static int remove_range(struct store *store, struct topic_state *topic, struct e
         settled.upto = expiry->examined_upto;
         settled.freed_max = 0;
         settled.skipped_max = 0;
-        rc = drop(store, expiry, dropped, error);
+        rc = drop(store, expiry, &result->dropped, error);
         if (rc == 0)
             rc = expiry_scan(&store->transaction, &settled, error);
         expiry->count = settled.count;
@@ -215,7 +274,7 @@ static int remove_range(struct store *store, struct topic_state *topic, struct e
     if (rc == 0)
         pass_discarded(store, expiry);
     if (rc == 0 && expiry->count > 0)
-        rc = expire(store, topic, expiry, error);
+        rc = topic_remove(store, topic, expiry->expired, expiry->count, result, error);
     return rc == 0 && expiry->count > 0 ? change_add_expired(store, topic, expiry->count, error)
                                         : rc;
 }
@@ -237,6 +296,7 @@ static bool prepare(struct store *store, const struct topic_state *topic,
         .clock_set_ms = store->clock_set_ms,
         .leaps = &store->leaps,
         .bytes_max = UINT64_MAX,
+        .parsed_max = EXPIRY_PARSED_MAX,
         .level = store->level,
     };
     if (!expiry_select(ret_expiry, command, &limited))
@@ -253,7 +313,7 @@ static bool prepare(struct store *store, const struct topic_state *topic,
 enum { ROOM_SKIPPED_MAX = 64, ROOM_EXTRA_BYTES = 1024 * 1024 };
 
 int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
-                    uint32_t *dropped, struct error *error)
+                    struct command_result *result, struct error *error)
 {
     const struct command_expire command = {
         .upto = UINT64_MAX, .mode = EXPIRE_EXCESS, .room_bytes = bytes};
@@ -262,15 +322,18 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
         !prepare(store, topic, &command, &expiry))
         return 0;
     expiry.skipped_max = ROOM_SKIPPED_MAX;
+    expiry.parsed_max = bytes + ROOM_EXTRA_BYTES;
     if (expiry.freed_max > bytes + ROOM_EXTRA_BYTES)
         expiry.freed_max = bytes + ROOM_EXTRA_BYTES;
     for (;;) {
-        int rc = remove_range(store, topic, &expiry, dropped, error);
-        if (rc != 0 || expiry.next == 0 || topic->row.bytes + bytes <= topic->bytes_max)
+        int rc = remove_range(store, topic, &expiry, result, error);
+        if (rc != 0 || expiry.next == 0 || expiry.parsed > expiry.parsed_max ||
+            topic->row.bytes + bytes <= topic->bytes_max)
             return rc;
         expiry.from = expiry.next;
         expiry.freed_max -= expiry.freed;
         expiry.skipped_max -= expiry.skipped;
+        expiry.parsed_max -= expiry.parsed;
     }
 }
 
@@ -304,7 +367,7 @@ int apply_expire(struct store *store, const struct command *command, struct comm
         return 0;
     struct expiry expiry;
     if (prepare(store, topic, &decoded, &expiry))
-        rc = remove_range(store, topic, &expiry, &result->dropped, error);
+        rc = remove_range(store, topic, &expiry, result, error);
     result->topic_id = topic->id;
     result->id = topic->id;
     result->count = expiry.count;

@@ -117,7 +117,7 @@ static int take(struct store *store, const struct command *command, struct comma
     if (full != NULL && full->when_full != WHEN_FULL_REFUSE) {
         /* Making room writes what was gathered, which must not include these. */
         gathered->count = before;
-        rc = topic_make_room(store, full, bytes, &result->dropped, error);
+        rc = topic_make_room(store, full, bytes, result, error);
         before = gathered->count;
         if (rc == 0)
             rc = gather_all(store, records, count, &result->code, error);

@@ -33,20 +33,29 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
     return rc == ERR_END ? 0 : rc;
 }
 
+int schedule_remove(struct store *store, struct topic_state *topic, uint64_t due_ms, uint64_t id,
+                    struct error *error)
+{
+    struct key by_time = key_of_schedule(topic->id, due_ms, id);
+    struct key by_id = key_of_position(topic->id, id);
+    topic->row.scheduled--;
+    machine_touch_topic(store, topic);
+    int rc = record_delete(&store->transaction, DATABASE_SCHEDULE, key_slice(&by_time), error);
+    return rc == 0
+               ? record_delete(&store->transaction, DATABASE_SCHEDULED_ID, key_slice(&by_id), error)
+               : rc;
+}
+
 static int release_one(struct store *store, struct topic_state *topic, const struct due *due,
                        struct error *error)
 {
     struct transaction *transaction = &store->transaction;
-    struct key schedule = key_of_schedule(topic->id, due->due_ms, due->id);
     struct key id = key_of_u64(due->id);
     uint64_t hash = 0;
     uint64_t position = store->global.next_message_id++;
     int rc = message_key(transaction, due->id, &hash, error);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_SCHEDULE, key_slice(&schedule), error);
-    schedule = key_of_position(topic->id, due->id);
-    if (rc == 0)
-        rc = record_delete(transaction, DATABASE_SCHEDULED_ID, key_slice(&schedule), error);
+        rc = schedule_remove(store, topic, due->due_ms, due->id, error);
     if (rc != 0)
         return rc;
     encoder_u64(machine_scratch(store), position);
@@ -57,7 +66,6 @@ static int release_one(struct store *store, struct topic_state *topic, const str
         rc = record_insert(transaction, DATABASE_KEY_INDEX, key_slice(&index), slice_of(NULL, 0),
                            error);
     topic_place(store, topic, (struct log_pair){.position = position, .id = due->id});
-    topic->row.scheduled--;
     return rc;
 }
 
@@ -81,6 +89,8 @@ int release_early(struct store *store, uint64_t id, uint64_t *ret_position, stru
         return rc;
     if (now_ms <= message.received_ms)
         now_ms = message.received_ms + 1;
+    if (store->level >= FEATURE_LEVEL_CANCEL)
+        now_ms |= MESSAGE_CANCELLED;
     return body_reschedule(&store->transaction, machine_scratch(store), id, now_ms, error);
 }
 

@@ -76,6 +76,55 @@ static int audit_add(struct store *store, const struct audit_row *row, struct er
     return rc == 0 ? trim(store, DATABASE_AUDIT, BOUND_AUDIT_ROWS, BOUND_AUDIT_DAYS, error) : rc;
 }
 
+/* ---- Rows that count messages ---- */
+
+/* Reads such a row into the arena. Returns false unless it is there, and of today. */
+static bool day_get(struct store *store, uint64_t id, struct audit_row *ret_row)
+{
+    struct key key = key_of_u64(id);
+    struct slice content;
+    return id != 0 &&
+           record_get(&store->transaction, DATABASE_AUDIT, key_slice(&key), &content, NULL) == 0 &&
+           audit_row_decode(arena_copy(&store->arena, content), ret_row) == 0 &&
+           ret_row->after.length == sizeof(uint64_t) &&
+           ret_row->time_ms / DAY_MS == store->global.clock_ms / DAY_MS;
+}
+
+/* Adds to the row *id, or begins one and sets *id. */
+static int add_count(struct store *store, enum audit_action action, const struct author *author,
+                     uint32_t topic_id, uint32_t count, uint64_t *id, struct error *error)
+{
+    struct audit_row row;
+    struct topic_options options;
+    uint8_t total[sizeof(uint64_t)];
+    if (day_get(store, *id, &row)) {
+        put_u64(total, get_u64(row.after.data) + count);
+        row.after = slice_of(total, sizeof total);
+        return audit_put(store, *id, &row, error);
+    }
+    int rc = change_snapshot_topic(store, topic_id, &options, error);
+    if (rc != 0)
+        return rc;
+    put_u64(total, count);
+    row = (struct audit_row){.time_ms = store->global.clock_ms,
+                             .action = action,
+                             .subject_id = topic_id,
+                             .subject_name = options.name,
+                             .who = author->who,
+                             .request_id = author->request_id,
+                             .after = slice_of(total, sizeof total)};
+    *id = store->global.next_audit_id;
+    return audit_add(store, &row, error);
+}
+
+int change_add_expired(struct store *store, struct topic_state *topic, uint32_t count,
+                       struct error *error)
+{
+    machine_touch_topic(store, topic);
+    return add_count(store, AUDIT_TOPIC_EXPIRE, &(struct author){.who = slice_text("system")},
+                     topic->id, count, &topic->row.audit_id, error);
+}
+
 /* ---- The two views of a change ---- */
 
 struct change {
@@ -245,13 +294,26 @@ static int apply_and_record(struct store *store, const struct command *command,
     return rc == 0 && command->author.who.length > 0 ? record_audit(store, &change, error) : rc;
 }
 
+static int apply_and_count(struct store *store, const struct command *command,
+                           enum audit_action action, apply_function *function,
+                           struct command_result *result, struct error *error)
+{
+    int rc = function(store, command, result, error);
+    if (rc != 0 || result->code != 0)
+        return rc;
+    return add_count(store, action, &command->author, result->topic_id, result->count, &result->id,
+                     error);
+}
+
 int change_apply(struct store *store, const struct command *command, apply_function *function,
                  struct command_result *result, struct error *error)
 {
     enum audit_action action;
     if (audit_action_of(command->type, &action) &&
         (command->author.who.length > 0 || audit_history_action(action) != 0))
-        return apply_and_record(store, command, action, function, result, error);
+        return audit_action_counts(action)
+                   ? apply_and_count(store, command, action, function, result, error)
+                   : apply_and_record(store, command, action, function, result, error);
     int rc = function(store, command, result, error);
     if (rc != 0 || command->type != COMMAND_CIRCUIT || result->count == 0)
         return rc;
@@ -259,44 +321,4 @@ int change_apply(struct store *store, const struct command *command, apply_funct
     uint32_t id = (uint32_t)result->id;
     return record_circuit(
         store, id, machine_publisher(store, id)->progress.circuit.state != CIRCUIT_OPEN, error);
-}
-
-/* ---- Retention ---- */
-
-/* Reads the topic's row of today into the arena. Returns false if there is none. */
-static bool day_get(struct store *store, const struct topic_state *topic, struct audit_row *ret_row)
-{
-    struct key key = key_of_u64(topic->row.audit_id);
-    struct slice content;
-    return topic->row.audit_id != 0 &&
-           record_get(&store->transaction, DATABASE_AUDIT, key_slice(&key), &content, NULL) == 0 &&
-           audit_row_decode(arena_copy(&store->arena, content), ret_row) == 0 &&
-           ret_row->after.length == sizeof(uint64_t) &&
-           ret_row->time_ms / DAY_MS == store->global.clock_ms / DAY_MS;
-}
-
-int change_add_expired(struct store *store, struct topic_state *topic, uint32_t count,
-                       struct error *error)
-{
-    struct audit_row row;
-    struct topic_options options;
-    uint8_t total[sizeof(uint64_t)];
-    if (day_get(store, topic, &row)) {
-        put_u64(total, get_u64(row.after.data) + count);
-        row.after = slice_of(total, sizeof total);
-        return audit_put(store, topic->row.audit_id, &row, error);
-    }
-    int rc = change_snapshot_topic(store, topic->id, &options, error);
-    if (rc != 0)
-        return rc;
-    put_u64(total, count);
-    row = (struct audit_row){.time_ms = store->global.clock_ms,
-                             .action = AUDIT_TOPIC_EXPIRE,
-                             .subject_id = topic->id,
-                             .subject_name = options.name,
-                             .who = slice_text("system"),
-                             .after = slice_of(total, sizeof total)};
-    topic->row.audit_id = store->global.next_audit_id;
-    machine_touch_topic(store, topic);
-    return audit_add(store, &row, error);
 }

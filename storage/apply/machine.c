@@ -55,6 +55,7 @@ struct publisher_state *machine_add_publisher(struct store *store, uint32_t id, 
 static void publisher_free(struct publisher_state *publisher)
 {
     progress_close(&publisher->progress);
+    filter_unref(publisher->filter);
     free(publisher);
 }
 
@@ -80,6 +81,8 @@ void machine_set_publisher_options(struct publisher_state *publisher,
     publisher->guarantee = options->guarantee;
     publisher->ordering = options->ordering;
     publisher->on_poison = options->on_poison;
+    filter_unref(publisher->filter);
+    publisher->filter = filter_of_stored(options->filter);
 }
 
 static void dirty_remove(struct dirty_list *list, const void *object)

@@ -19,6 +19,7 @@
 #include "storage/db/committer.h"
 #include "storage/db/deferred.h"
 #include "storage/db/state_marks.h"
+#include "storage/model/filter.h"
 #include "storage/tables/body.h"
 #include "storage/tables/progress.h"
 #include "storage/tables/settlement.h"
@@ -53,6 +54,7 @@ struct publisher_state {
     enum guarantee guarantee;
     enum ordering ordering;
     enum poison on_poison;
+    struct filter *filter;             /* Owned; read it with machine_filter(). */
     TAILQ_ENTRY(publisher_state) link; /* In its topic's list. */
     struct flow_state flow;
     struct publisher_totals counted; /* Its part of the tally. */
@@ -160,6 +162,13 @@ static inline struct publisher_state *machine_publisher(const struct store *stor
 {
     return table_get(&store->publishers, id);
 }
+/* Returns the filter that apply follows, or NULL. */
+static inline struct filter *machine_filter(const struct store *store,
+                                            const struct publisher_state *publisher)
+{
+    return store->level >= FEATURE_LEVEL_FILTERS ? publisher->filter : NULL;
+}
+
 /* Returns the publisher of a topic (0: of any) with the next id above *id, and sets *id; NULL at
  * the end. */
 struct publisher_state *machine_next_publisher(const struct store *store, uint32_t topic_id,

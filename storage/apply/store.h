@@ -55,14 +55,15 @@ struct command_result {
     uint32_t count;
     /* The id of the first message, or of the topic or publisher. REPLAY_STEP: the publisher's. */
     uint64_t id;
-    /* MESSAGES, RELEASE: the first position; 0: it is scheduled for later. PUBLISHER_CREATE: its
+    /* MESSAGES, RELEASE, CANCEL: the first position; 0: there is none yet. PUBLISHER_CREATE: its
      * first position. Steps: where to continue; 0: done. DISCARD: the position that a scheduled
      * message has got; 0: none. A stale GRANT: the publisher's `next`. */
     uint64_t position;
-    uint32_t topic_id; /* MESSAGES, RETRY, DISCARD, EXPIRE, PUBLISHER_DELETE: the topic. */
+    uint32_t topic_id; /* Commands about messages, and PUBLISHER_DELETE: the topic. */
     /* MESSAGES, EXPIRE: the deliveries that WHEN_FULL_DROP_OLDEST has discarded. A full topic may
      * remove messages, and refuse the new ones all the same. */
     uint32_t dropped;
+    bool unparked; /* MESSAGES, EXPIRE: parked messages were removed, which a filter excludes. */
     /* MESSAGES: their size, if they were refused for it or have made their topic nearly full. */
     uint32_t room_bytes;
     /* TAKEOVER: by ascending id, in the arena of the results. */

@@ -29,7 +29,7 @@
  *     hot         publisher u32                     cursor, counters, open set
  *     out         publisher u32, first position u64 run of outcomes
  *     exc         publisher u32, position u64       state, attempts kept
- *     exs         publisher u32, state u8, position -
+ *     exs         publisher u32, state u8, position -; pending: cancellation.h
  *     rdue        publisher u32, due ms, position   -
  *     bkey        publisher u32, key hash u64       waiting and parked messages
  *     bfirst      publisher u32, first parked u64   key hash
@@ -55,7 +55,7 @@
  * (src/leader/maintenance_steps.h, retention.h):
  *
  *     msg, chunk, gone, log, kidx,  by retention, once every publisher has settled the
- *     spos, out, exc, exs           message; or with the topic
+ *     spos, out, exc, exs           message; by erasing; or with the topic
  *     rdue, bkey, bfirst, sdue, sid when the delivery is tried, the key is free, or it is due
  *     topic, pub, hot, fail         with the topic or publisher, and so do their indexes
  *     done                          a part of its outdated rows with each commit

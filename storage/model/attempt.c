@@ -31,6 +31,14 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit)
     attempt_serialize(s, &circuit->error);
 }
 
+bool attempt_forget_answer(struct attempt *attempt)
+{
+    if (attempt->status == 0 || attempt->response.length == 0)
+        return false;
+    attempt->response.length = 0;
+    return true;
+}
+
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
 {
     attempt->response = arena_copy(arena, attempt->response);

@@ -15,7 +15,7 @@
  *
  * Messages that retention removes are counted in one row a day and topic, with the author "system";
  * the second snapshot is the count (u64). So thousands of topics leave room for changes made by
- * people.
+ * people. Those that a request cancels by key or erases are counted likewise, in one row.
  *
  * At most BOUND_AUDIT_ROWS rows are kept, for BOUND_AUDIT_DAYS of the log's clock. Each new row
  * removes a few of those beyond these limits.
@@ -57,11 +57,19 @@
     X(AUDIT_CLUSTER_TRANSFER, 17, "cluster.transfer", AUDIT_OF_LEADER, COMMAND_TRANSFER, 0)        \
     X(AUDIT_CLUSTER_ADD, 18, "cluster.add", AUDIT_OF_MEMBER, COMMAND_MEMBER_ADD, 0)                \
     X(AUDIT_CLUSTER_REMOVE, 19, "cluster.remove", AUDIT_OF_MEMBER, COMMAND_MEMBER_REMOVE, 0)       \
-    X(AUDIT_LINK_FORGET, 20, "topic.forget-link", AUDIT_OF_TOPIC, COMMAND_LINK_FORGET, 0)
+    X(AUDIT_LINK_FORGET, 20, "topic.forget-link", AUDIT_OF_TOPIC, COMMAND_LINK_FORGET, 0)          \
+    X(AUDIT_MESSAGE_CANCEL, 21, "message.cancel", AUDIT_OF_TOPIC, COMMAND_CANCEL, 0)               \
+    X(AUDIT_MESSAGE_ERASE, 22, "message.erase", AUDIT_OF_TOPIC, COMMAND_ERASE, 0)
 #define AUDIT_ACTION_VALUE(name, number, ...) name = (number),
 enum audit_action { AUDIT_ACTIONS(AUDIT_ACTION_VALUE) };
-enum { AUDIT_ACTION_LAST = AUDIT_LINK_FORGET };
+enum { AUDIT_ACTION_LAST = AUDIT_MESSAGE_ERASE };
 const char *audit_action_text(enum audit_action action);
+/* Returns whether its rows have a number of messages in place of snapshots. */
+static inline bool audit_action_counts(enum audit_action action)
+{
+    return action == AUDIT_TOPIC_EXPIRE || action == AUDIT_MESSAGE_CANCEL ||
+           action == AUDIT_MESSAGE_ERASE;
+}
 
 enum audit_kind {
     AUDIT_OF_TOPIC = 1,

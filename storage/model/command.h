@@ -44,6 +44,8 @@ enum command_type {
     COMMAND_MESSAGES = 10,
     COMMAND_RELEASE = 11, /* Gives due messages their positions. */
     COMMAND_EXPIRE = 12,  /* One bounded step of retention. */
+    COMMAND_CANCEL = 13,  /* Cancels scheduled messages. */
+    COMMAND_ERASE = 14,   /* One bounded step of erasing. */
     COMMAND_GRANT = 20,
     COMMAND_OUTCOMES = 21,
     COMMAND_INTENT = 22,
@@ -81,7 +83,8 @@ enum command_type {
  * ones. */
 static inline bool command_takes_ids(enum command_type type)
 {
-    return type == COMMAND_MESSAGES || type == COMMAND_RELEASE || type == COMMAND_DISCARD;
+    return type == COMMAND_MESSAGES || type == COMMAND_RELEASE || type == COMMAND_DISCARD ||
+           type == COMMAND_CANCEL;
 }
 
 enum command_flag {
@@ -283,6 +286,8 @@ enum {
     /* The due time of a scheduled message, whose tag comes first. */
     MESSAGE_SCHEDULE_OFFSET = MESSAGE_HEADER_SIZE + 3,
 };
+/* This bit of the due time marks a cancelled message, so that its record keeps its size. */
+static const uint64_t MESSAGE_CANCELLED = UINT64_C(1) << 63;
 
 /* Begins a MESSAGES command. The caller appends `count` messages. */
 size_t command_messages_begin(struct encoder *out, uint64_t time_ms, uint32_t count);
@@ -339,7 +344,10 @@ enum expire_mode {
 /* Removes messages at positions [from, upto]. From FEATURE_LEVEL_QUOTAS on it moves a publisher's
  * `next` past messages that were discarded before their turn, so that they are removed although the
  * publisher is paused or its target is down. Examines at most EXPIRE_MAX positions; the result has
- * the number removed and the position to continue from (0: done). */
+ * the number removed and the position to continue from (0: done).
+ *
+ * From FEATURE_LEVEL_FILTERS on, a pending delivery keeps no message that its publisher's filter
+ * excludes. It counts as filtered when the message is removed. */
 struct command_expire {
     uint32_t topic_id;
     uint64_t from;
@@ -352,6 +360,32 @@ enum { EXPIRE_MAX = 2048 };
 void command_expire_encode(struct encoder *out, uint64_t time_ms,
                            const struct command_expire *expire);
 int command_expire_decode(struct slice body, struct command_expire *ret);
+
+/* What the ids of a CANCEL or ERASE stand for, and what ERASE does with them. */
+enum record_kind {
+    /* Discards their unsettled deliveries, even open ones, and removes them with all their bytes.
+     * The topic's publishers forget their targets' last answers, which may quote them. */
+    RECORDS_MESSAGES = 0,
+    RECORDS_REPLAYS = 1,  /* Masks key and text and drops the filter, unless it is selecting. */
+    RECORDS_AUDIT = 2,    /* The same in audit rows about replays. */
+    RECORDS_CIRCUITS = 3, /* Drops the answer from rows of the circuits' history. */
+    RECORDS_RUNS = 4,     /* Rewrites runs without the messages that were removed earlier. */
+};
+
+/* The body of CANCEL and ERASE. The leader finds the records, so that no key gets into the log.
+ * Both skip what is gone. CANCEL does what DISCARD does to scheduled messages, and skips others.
+ * The result has the number of messages, and as its id the audit row that counts them. */
+struct command_records {
+    uint32_t topic_id;
+    enum record_kind kind;
+    uint64_t audit_id; /* The row of the request's earlier steps; 0: there is none. */
+    uint32_t count;    /* At most RECORDS_MAX. */
+    const uint64_t *ids;
+};
+enum { RECORDS_MAX = 64 }; /* Each may have a run of its own to rewrite. */
+void command_records_encode(struct encoder *out, enum command_type type, uint64_t time_ms,
+                            const struct command_records *records);
+int command_records_decode(struct slice body, struct arena *arena, struct command_records *ret);
 
 /* ---- Delivery ---- */
 
@@ -380,8 +414,8 @@ struct command_grant {
     uint32_t parked_count;
     const uint64_t *parked; /* Ascending; disjoint from `open`. */
     const uint64_t *parked_keys;
-    /* Exactly those discarded before their turn. A difference is ERR_STALE: messages were discarded
-     * or retried in the meantime. */
+    /* Exactly those discarded before their turn, or cancelled. A difference is ERR_STALE: messages
+     * were discarded or retried in the meantime. */
     uint32_t discarded_count;
     const uint64_t *discarded;
 };
@@ -448,9 +482,13 @@ int command_unpark_decode(struct slice body, struct arena *arena, struct command
  * is no error).
  *
  * A scheduled message has no deliveries yet: RETRY is ERR_CONFLICT. DISCARD gives it a position at
- * once and discards it at all publishers of the topic: ERR_CONFLICT if there are none, ERR_INVALID
- * if one is named. Its due time becomes that moment, because the times of messages rise with their
- * positions. */
+ * once and discards it at all publishers of the topic: ERR_INVALID if one is named. Its due time
+ * becomes that moment, because the times of messages rise with their positions. From
+ * FEATURE_LEVEL_CANCEL on it is also marked as cancelled, and the count is at least 1; below, a topic
+ * without publishers is ERR_CONFLICT.
+ *
+ * From FEATURE_LEVEL_FILTERS on, a RETRY that names no publisher does not send a discarded delivery
+ * whose publisher's filter excludes the message. */
 struct command_decision {
     uint64_t message_id;
     uint32_t publisher_id; /* 0: all publishers of the message. */

@@ -68,10 +68,15 @@ void token_serialize(struct serializer *s, struct token *token, bool stored)
     serialize_fixed(s, token->digest, sizeof token->digest);
     serialize_string(s, &token->name);
     serialize_string(s, &token->topics);
-    if (!serialize_has_more(s, token->expires_ms != 0))
+    if (!serialize_has_more(s, token->expires_ms != 0 || token->may_cancel))
         return;
     serialize_u64(s, &token->expires_ms);
-    serialize_check(s, token->expires_ms != 0);
+    if (!serialize_has_more(s, token->may_cancel)) {
+        serialize_check(s, token->expires_ms != 0);
+        return;
+    }
+    SERIALIZE_FLAGS(s, &token->may_cancel);
+    serialize_check(s, token->may_cancel);
 }
 
 static void token_create_serialize(struct serializer *s, struct token *token)
@@ -180,6 +185,17 @@ static void expire_serialize(struct serializer *s, struct command_expire *expire
 DEFINE_COMMAND_ENCODER(command_expire_encode, COMMAND_EXPIRE, struct command_expire,
                        expire_serialize)
 DEFINE_DECODER(command_expire_decode, struct command_expire, expire_serialize)
+
+static void records_serialize(struct serializer *s, struct command_records *records)
+{
+    serialize_u32(s, &records->topic_id);
+    serialize_enum(s, &records->kind, RECORDS_RUNS);
+    serialize_u64(s, &records->audit_id);
+    serialize_count(s, &records->count, RECORDS_MAX);
+    serialize_u64_array(s, &records->ids, records->count);
+}
+DEFINE_SHARED_ENCODER(command_records_encode, struct command_records, records_serialize)
+DEFINE_ARENA_DECODER(command_records_decode, struct command_records, records_serialize)
 
 struct purge {
     uint32_t id;
@@ -349,12 +365,12 @@ static void edge_serialize(struct serializer *s, struct replay_edge *edge)
 
 void replay_request_serialize(struct serializer *s, struct replay_request *request)
 {
-    uint16_t states = (uint16_t)request->states;
+    uint8_t states = (uint8_t)request->states;
     serialize_enum(s, &request->action, REPLAY_DISCARD);
     edge_serialize(s, &request->from);
     edge_serialize(s, &request->to);
-    serialize_u16(s, &states);
-    serialize_check_known(s, states >> (DELIVERY_FILTERED + 1) == 0);
+    serialize_u8(s, &states);
+    SERIALIZE_FLAGS(s, &request->apply_filter);
     if (s->in != NULL)
         request->states = states;
     serialize_enum(s, &request->failure.class, ATTEMPT_CLASS_LAST);

@@ -338,6 +338,13 @@ bool filter_has_star(const struct filter *filter)
     return has_value(filter, ends_in_star);
 }
 
+struct filter *filter_of_stored(struct slice text)
+{
+    struct filter *filter = NULL;
+    struct filter_error error;
+    return text.length > 0 && filter_compile(text, &filter, &error) == 0 ? filter : NULL;
+}
+
 struct filter *filter_ref(struct filter *filter)
 {
     if (filter != NULL)

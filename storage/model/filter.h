@@ -14,7 +14,8 @@
  * clause, {"not": VALUE or list} matches exactly when they do not, so also when the value is missing.
  *
  * A filter is compiled once per publisher. Matching allocates nothing, reads the payload once and
- * does not change the filter, so that several threads may use it.
+ * does not change the filter, so that several threads may use it. Apply matches too, so another
+ * result for the same filter and message needs a new feature level.
  *
  * Text, clauses, values per clause and depth are bounded (bounds.h). */
 #ifndef POSTOFFICE_STORAGE_MODEL_FILTER_H
@@ -35,6 +36,9 @@ struct filter_error {
 /* Compiles a filter from JSON, without borrowing from it. A filter without clauses matches
  * everything. Errors: ERR_INVALID with a message. */
 int filter_compile(struct slice text, struct filter **ret_filter, struct filter_error *error);
+/* Compiles a publisher's stored filter. Returns NULL, which matches everything, if the text is empty
+ * or this version does not know it. */
+struct filter *filter_of_stored(struct slice text);
 /* The reference count is not atomic: one thread. Both functions accept NULL. */
 struct filter *filter_ref(struct filter *filter); /* Returns its argument. */
 void filter_unref(struct filter *filter);

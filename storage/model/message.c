@@ -114,7 +114,7 @@ void message_encode(struct encoder *out, const struct message *message)
     encoder_u32(out, (uint32_t)message->payload.length);
     if (message->schedule_ms != 0) {
         uint8_t schedule[8];
-        put_u64(schedule, message->schedule_ms);
+        put_u64(schedule, message->schedule_ms | (message->cancelled ? MESSAGE_CANCELLED : 0));
         tag_encode(out, TAG_SCHEDULE, slice_of(schedule, sizeof schedule));
     }
     tag_encode(out, TAG_KEY, message->key);
@@ -138,9 +138,10 @@ static int tags_decode(struct slice tags, struct message *message)
         last = tag;
         switch (tag) {
         case TAG_SCHEDULE:
-            if (value.length != 8 || get_u64(value.data) == 0)
+            if (value.length != 8 || (get_u64(value.data) & ~MESSAGE_CANCELLED) == 0)
                 return ERR_CORRUPT;
-            message->schedule_ms = get_u64(value.data);
+            message->schedule_ms = get_u64(value.data) & ~MESSAGE_CANCELLED;
+            message->cancelled = (get_u64(value.data) & MESSAGE_CANCELLED) != 0;
             break;
         case TAG_KEY:
             message->key = value;

@@ -80,6 +80,12 @@ bool replay_wants(const struct replay *replay, enum delivery_state state)
     return (wanted >> state & 1u) != 0;
 }
 
+bool replay_passes_filter(const struct replay *replay)
+{
+    bool names_states = replay->detailed ? replay->request.states != 0 : !replay->any_state;
+    return names_states && replay_wants(replay, DELIVERY_FILTERED) && !replay->request.apply_filter;
+}
+
 const char *role_text(enum role role)
 {
     switch (role) {
@@ -162,6 +168,9 @@ const char *token_fault(const struct token *token, const char **ret_field)
         return "cannot limit an admin, who may make other tokens";
     if (token->role == ROLE_SUBSCRIBE && token->topics.length == 0)
         return "must be given for the role subscribe";
+    *ret_field = "role";
+    if (token->may_cancel && token->role != ROLE_PUBLISH)
+        return "must be publish to be given the right to cancel; operate and admin have it anyway";
     return NULL;
 }
 

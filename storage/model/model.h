@@ -333,6 +333,8 @@ struct message {
     struct slice provenance; /* Encoded (provenance.h); empty: it has not come over a link. */
     /* It is lost to damage, and must not be sent. Only the id is set, and the key if it is known. */
     bool lost;
+    /* It was scheduled, and cancelled at schedule_ms: storage/tables/cancellation.h. */
+    bool cancelled;
 };
 
 /* Returns whether the message was scheduled for a time after its arrival. It then has no position
@@ -391,6 +393,7 @@ struct replay_request {
     struct failure_filter failure;
     struct slice key;
     struct slice text; /* Somewhere in the payload. */
+    bool apply_filter; /* See replay_passes_filter(). Needs FEATURE_LEVEL_FILTERS. */
 };
 
 struct replay {
@@ -419,6 +422,14 @@ struct replay {
 };
 /* Returns whether the replay takes deliveries in this state. */
 bool replay_wants(const struct replay *replay, enum delivery_state state);
+/* Returns whether it sends messages that its publisher's filter excludes: only if it names the state
+ * FILTERED, without `apply_filter`. */
+bool replay_passes_filter(const struct replay *replay);
+/* Returns whether it has messages left to examine. */
+static inline bool replay_is_selecting(const struct replay *replay)
+{
+    return replay->state == REPLAY_RUNNING && replay->cursor <= replay->upto;
+}
 
 /* What a token permits. Numbers in the log never change, and are no ranking. */
 #define ROLES(X)                                                                                   \
@@ -449,6 +460,7 @@ struct token {
     uint8_t digest[TOKEN_DIGEST_SIZE];
     uint64_t created_ms;
     uint64_t expires_ms; /* 0: never. */
+    bool may_cancel;     /* For ROLE_PUBLISH: it may cancel scheduled messages by their key. */
 };
 static inline bool token_has_expired(const struct token *token, uint64_t now_ms)
 {

@@ -203,7 +203,7 @@ struct audit_snapshot {
     struct token token;
     struct slice deliveries; /* {publisher u32, state u8} each. */
     uint32_t node_id;
-    uint64_t removed; /* AUDIT_TOPIC_EXPIRE: number of messages. */
+    uint64_t removed; /* The number of messages, if audit_action_counts(). */
 };
 struct audit_entry {
     uint64_t id;

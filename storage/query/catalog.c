@@ -425,6 +425,9 @@ void catalog_apply(struct catalog *catalog, const struct applied *applied)
     case COMMAND_RELEASE:
         released(catalog, (uint32_t)result->id, result->position, result->count);
         break;
+    case COMMAND_CANCEL:
+        released(catalog, result->topic_id, result->position, result->count);
+        break;
     case COMMAND_DISCARD:
         released(catalog, result->topic_id, result->position, result->position != 0);
         break;

@@ -146,11 +146,12 @@ struct feed_item {
     uint64_t decided_ms; /* The last change since a manual retry or replay; 0: there was none. */
     bool ordered;        /* It keeps its place in the order. */
     bool follows;        /* From query_due(): it must not go before the previous item. */
-    /* From query_ahead(): discarded before its turn. It counts as examined, but is neither opened
-     * nor parked. */
+    /* From query_ahead(): discarded before its turn, or cancelled. It counts as examined, but is
+     * neither opened nor parked. */
     bool discarded;
-    bool held;    /* From query_ahead(): its key is held (command.h). */
-    uint64_t key; /* key_hash(); always set. */
+    bool excluded; /* From query_replay_feed(): the publisher's filter excludes it. */
+    bool held;     /* From query_ahead(): its key is held (command.h). */
+    uint64_t key;  /* key_hash(); always set. */
     struct message message;
 };
 /* Returns messages of a topic in order of position, beginning at `from`. `bytes_max` limits
@@ -272,11 +273,26 @@ int query_old_letters(struct view *view, struct old_letters *letters, struct are
 int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max, uint64_t bytes_max,
                      uint32_t *ret_rows, struct error *error);
 /* Returns settled deliveries in the state that a replay wants, beginning at `from` (the cursor, for
- * a step). The caller applies the filter. A step may extend to *ret_upto. */
+ * a step). Leaves out cancelled ones, and applies the publisher's filter; the caller applies that of
+ * the replay. A step may extend to *ret_upto. */
 int query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
                       uint32_t count_max, size_t bytes_max, struct arena *arena,
                       struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
                       struct error *error);
+/* The records other than messages that an erasure must change: replays and their audit rows that
+ * name the key, the answers in the history of the topic's circuits, and runs that still have the
+ * bytes of removed messages with the key. */
+struct traces {
+    const struct topic *topic;
+    struct slice key;
+    enum record_kind kind;
+    uint64_t from; /* Where to begin, and afterwards where to continue; 0: nowhere. */
+    uint64_t ids[RECORDS_MAX];
+    uint32_t count;
+};
+/* Examines about BOUND_READ_RECORDS. Errors: ERR_CONFLICT if such a replay is still selecting. */
+int query_traces(struct view *view, struct traces *traces, struct error *error);
+
 /* Returns the keys of the messages that were recovered from an origin host, in ascending order. */
 int query_recovered(struct view *view, const uint8_t origin[8], struct arena *arena,
                     struct recovered_key **ret_keys, uint32_t *ret_count, struct error *error);

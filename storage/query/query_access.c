@@ -81,7 +81,7 @@ static int number_decode(struct slice bytes, enum audit_action action,
                          struct audit_snapshot *snapshot)
 {
     struct decoder in = decoder_of(bytes);
-    if (action == AUDIT_TOPIC_EXPIRE)
+    if (audit_action_counts(action))
         snapshot->removed = decoder_u64(&in);
     else
         snapshot->node_id = decoder_u32(&in);
@@ -94,7 +94,7 @@ static int snapshot_decode(const struct audit_row *row, struct slice bytes,
     *snapshot = (struct audit_snapshot){.there = bytes.length > 0};
     if (!snapshot->there)
         return 0;
-    if (row->action == AUDIT_TOPIC_EXPIRE)
+    if (audit_action_counts(row->action))
         return number_decode(bytes, row->action, snapshot);
     switch (audit_kind_of(row->action)) {
     case AUDIT_OF_TOPIC:

@@ -2,6 +2,7 @@
 #include "storage/query/query.h"
 #include "storage/query/view.h"
 #include "storage/tables/blocked.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/sequence.h"
 
@@ -295,6 +296,12 @@ static int ahead_fill(struct view *view, const struct publisher *publisher,
     item->discarded = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
+    if (item->message.cancelled) {
+        rc = cancellation_holds(&view->transaction, publisher->id, item->position, &item->discarded,
+                                error);
+        if (rc != 0 || item->discarded)
+            return rc;
+    }
     if (publisher->options.ordering != ORDERING_KEY || item->key == 0 ||
         progress->ordered_waits + progress->ordered_stuck + progress->parked == 0)
         return 0;

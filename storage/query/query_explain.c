@@ -278,8 +278,8 @@ static int explain_state(const struct context *context, struct error *error)
         explain->since_ms = explain->publisher.publisher.created_ms;
         return 0;
     }
-    int rc = view_derive(context->view, context->progress, explain->position,
-                         key_hash(explain->message.key), context->arena, delivery, error);
+    int rc = view_derive(context->view, context->progress, explain->position, &explain->message,
+                         context->arena, delivery, error);
     if (rc != 0)
         return rc;
     explain->since_ms = delivery->since_ms != 0 ? delivery->since_ms : explain->message.received_ms;

@@ -2,10 +2,11 @@
  *
  * The state is derived, because a delivery that succeeds has no row of its own. The first rule that
  * applies decides: the position is open; it has a row in `exc`; it is in `out`; it is at or after
- * `next`, and so pending; it is parked or filtered out. */
+ * `next`, and so pending or cancelled; it is parked or filtered out. */
 #include "storage/query/query.h"
 #include "storage/query/view.h"
 #include "storage/tables/blocked.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/outcome.h"
 #include "storage/tables/position.h"
@@ -76,8 +77,9 @@ static int derive_rowless(struct view *view, struct progress *progress, uint64_t
     return rc;
 }
 
-int view_derive(struct view *view, struct progress *progress, uint64_t position, uint64_t key,
-                struct arena *arena, struct delivery *delivery, struct error *error)
+int view_derive(struct view *view, struct progress *progress, uint64_t position,
+                const struct message *message, struct arena *arena, struct delivery *delivery,
+                struct error *error)
 {
     struct delivery_row row;
     const struct open_position *open = progress_find_open(progress, position);
@@ -91,9 +93,13 @@ int view_derive(struct view *view, struct progress *progress, uint64_t position,
     if (rc != ERR_NOT_FOUND)
         return rc;
     if (position < progress->next)
-        return derive_rowless(view, progress, position, key, delivery, error);
-    delivery->state = DELIVERY_PENDING;
-    return 0;
+        return derive_rowless(view, progress, position, key_hash(message->key), delivery, error);
+    bool cancelled = false;
+    rc = message->cancelled ? cancellation_holds(&view->transaction, delivery->publisher_id,
+                                                 position, &cancelled, error)
+                            : 0;
+    delivery->state = cancelled ? DELIVERY_DISCARDED : DELIVERY_PENDING;
+    return rc;
 }
 
 /* Keeps only the target of the publisher's options, because a page of messages has thousands of
@@ -119,9 +125,9 @@ static int delivery_begin(struct view *view, uint32_t publisher_id, struct arena
 
 /* Sets *ret_wanted if the position is at or after the publisher's start. A scheduled message will
  * be. */
-static int delivery_fill(struct view *view, uint32_t publisher_id, uint64_t position, uint64_t key,
-                         struct arena *arena, struct delivery *delivery, bool *ret_wanted,
-                         struct error *error)
+static int delivery_fill(struct view *view, uint32_t publisher_id, uint64_t position,
+                         const struct message *message, struct arena *arena,
+                         struct delivery *delivery, bool *ret_wanted, struct error *error)
 {
     struct progress progress;
     int rc = delivery_begin(view, publisher_id, arena, delivery, error);
@@ -131,7 +137,7 @@ static int delivery_fill(struct view *view, uint32_t publisher_id, uint64_t posi
         return rc;
     *ret_wanted = position == 0 || position >= progress.start;
     if (*ret_wanted && position != 0)
-        rc = view_derive(view, &progress, position, key, arena, delivery, error);
+        rc = view_derive(view, &progress, position, message, arena, delivery, error);
     progress_close(&progress);
     return rc;
 }
@@ -140,7 +146,6 @@ int view_deliveries_of(struct view *view, const struct topic *topic, const uint3
                        uint32_t count, uint64_t position, struct arena *arena,
                        struct message_view *ret, struct error *error)
 {
-    uint64_t key = key_hash(ret->message.key);
     int rc = 0;
     ret->topic = topic->options.name;
     ret->position = position;
@@ -149,7 +154,7 @@ int view_deliveries_of(struct view *view, const struct topic *topic, const uint3
     ret->partial = count < topic->publishers;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         bool want;
-        rc = delivery_fill(view, ids[i], position, key, arena,
+        rc = delivery_fill(view, ids[i], position, &ret->message, arena,
                            &ret->deliveries[ret->delivery_count], &want, error);
         if (rc == 0 && want)
             ret->delivery_count++;

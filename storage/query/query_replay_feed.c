@@ -15,6 +15,7 @@ struct feed {
     const struct replay *replay;
     struct arena *arena;
     struct publisher publisher;
+    struct filter *filter; /* The publisher's, if the replay sends. */
     struct progress progress;
     struct streams candidates; /* Positions. */
     struct log_walk walk;
@@ -90,14 +91,23 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (rc != 0 || !is_asked(feed, &message))
         return rc;
     uint64_t key = key_hash(message.key);
-    rc =
-        view_derive(feed->view, &feed->progress, pair.position, key, feed->arena, &delivery, error);
+    rc = view_derive(feed->view, &feed->progress, pair.position, &message, feed->arena, &delivery,
+                     error);
     if (rc != 0 || delivery.open || !replay_wants(replay, delivery.state) ||
         !failure_filter_match(replay->request.failure, &delivery))
         return rc;
+    if (message.cancelled && delivery.state == DELIVERY_DISCARDED)
+        return 0;
+    bool excluded =
+        !message.lost && !filter_match(feed->filter, message.attributes, message.payload);
+    if (excluded && !replay_passes_filter(replay)) {
+        feed->bytes += filter_reads_payload(feed->filter) ? message.payload.length : 0;
+        return 0;
+    }
     *item = (struct feed_item){.position = pair.position,
                                .attempts = delivery.attempts,
                                .doubt = delivery.maybe_duplicate,
+                               .excluded = excluded,
                                .key = key};
     rc = view_message_to_deliver(feed->view, pair.id, feed->arena, &item->message, error);
     if (rc != 0)
@@ -125,7 +135,7 @@ static int fill(struct feed *feed, uint32_t count_max, size_t bytes_max, uint64_
     const struct stream *top;
     int rc = 0;
     for (uint32_t looks = 0; rc == 0 && (top = streams_top(&feed->candidates)) != NULL; looks++) {
-        if (feed->count == count_max || (feed->count > 0 && feed->bytes >= bytes_max) ||
+        if (feed->count == count_max || (looks > 0 && feed->bytes >= bytes_max) ||
             looks == BOUND_READ_RECORDS) {
             *ret_upto = top->number - 1;
             return 0;
@@ -153,6 +163,8 @@ int query_replay_feed(struct view *view, const struct replay *replay, uint64_t f
         return error_set(error, rc, "publisher %u: %s", replay->publisher_id, error_text(rc));
     if (rc == 0)
         rc = view_progress(view, replay->publisher_id, &feed.progress, error);
+    if (rc == 0 && replay->request.action == REPLAY_SEND)
+        feed.filter = filter_of_stored(feed.publisher.options.filter);
     if (rc == 0 && from < feed.progress.start)
         from = feed.progress.start; /* A dry run may begin earlier. */
     if (rc == 0)
@@ -165,6 +177,7 @@ int query_replay_feed(struct view *view, const struct replay *replay, uint64_t f
     streams_close(&feed.candidates);
     progress_close(&feed.progress);
     encoder_close(&feed.readable);
+    filter_unref(feed.filter);
     *ret_items = feed.items;
     *ret_count = feed.count;
     return rc;

@@ -30,6 +30,9 @@ static int state_position(const struct cursor *cursor, uint32_t publisher_id,
 
 /* ---- Messages ---- */
 
+/* A filter parses so many bytes in the time that it takes to skip a delivery. */
+enum { PARSED_PER_SKIPPED = 200 };
+
 static int publishers_load(struct view *view, const struct topic *topic, struct arena *arena,
                            struct expiry_publisher **ret_publishers, uint32_t *ret_count,
                            struct error *error)
@@ -49,6 +52,23 @@ static int publishers_load(struct view *view, const struct topic *topic, struct 
         list[i] = (struct expiry_publisher){.id = ids[i], .progress = &progresses[i]};
     for (uint32_t i = 0; rc == 0 && i < count; i++)
         rc = view_progress(view, ids[i], &progresses[i], error);
+    return rc;
+}
+
+/* Compiles the filters of the publishers that have pending messages. */
+static int filters_load(struct view *view, const struct topic *topic, struct expiry *expiry,
+                        struct error *error)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++) {
+        struct expiry_publisher *each = &expiry->publishers[i];
+        struct arena scratch = {0};
+        struct publisher publisher = {0};
+        if (each->progress->next <= topic->last_position || each->progress->parked > 0)
+            rc = view_publisher(view, each->id, &scratch, &publisher, error);
+        each->filter = filter_of_stored(publisher.options.filter);
+        arena_close(&scratch);
+    }
     return rc;
 }
 
@@ -96,6 +116,7 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
         .upto = UINT64_MAX,
         .cutoff_ms = expirable->cutoff_ms,
         .bytes_max = expirable->bytes_max,
+        .parsed_max = EXPIRY_PARSED_MAX,
         .leaps = &leaps,
         .expired = expired,
     };
@@ -108,6 +129,8 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
         !expiry_select(&expiry, &command, &topic))
         return rc;
     rc = publishers_load(view, &topic, arena, &expiry.publishers, &expiry.publisher_count, error);
+    if (rc == 0 && expiry.level >= FEATURE_LEVEL_FILTERS)
+        rc = filters_load(view, &topic, &expiry, error);
     if (rc == 0 && expiry.kind == EXPIRY_DISCARDED)
         rc = skip_to_discarded(view, &expiry, error);
     if (rc == 0)
@@ -116,11 +139,13 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
     for (uint32_t i = 0; i < expiry.publisher_count; i++) {
         expirable->changes |= expiry.publishers[i].passed > 0;
         progress_close(expiry.publishers[i].progress);
+        filter_unref(expiry.publishers[i].filter);
     }
     expirable->from = expiry.from;
     expirable->upto = expiry.examined_upto;
     expirable->count = expiry.count;
-    expirable->skipped = expiry.skipped * expiry.publisher_count;
+    expirable->skipped =
+        expiry.skipped * expiry.publisher_count + (uint32_t)(expiry.parsed / PARSED_PER_SKIPPED);
     expirable->bytes = expiry.bytes;
     expirable->next = expiry.next;
     return rc;

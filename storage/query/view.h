@@ -56,8 +56,9 @@ int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
                        struct message *ret_message, struct error *error);
 
 /* Fills in the state and attempts of a delivery whose publisher_id is set. */
-int view_derive(struct view *view, struct progress *progress, uint64_t position, uint64_t key,
-                struct arena *arena, struct delivery *delivery, struct error *error);
+int view_derive(struct view *view, struct progress *progress, uint64_t position,
+                const struct message *message, struct arena *arena, struct delivery *delivery,
+                struct error *error);
 /* Fills in the topic of ret->message, which is at `position` (0: scheduled), and its deliveries at
  * these publishers of the topic. */
 int view_deliveries_of(struct view *view, const struct topic *topic, const uint32_t *ids,

@@ -6,6 +6,7 @@
 #include "storage/repair/repair_internal.h"
 
 #include "storage/model/filter.h"
+#include "storage/tables/cancellation.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/log_walk.h"
 #include "storage/tables/outcome.h"
@@ -98,7 +99,8 @@ static int add_row(struct repair *repair, enum database database, struct slice i
     uint64_t position;
     uint64_t key = 0;
     struct publisher_state *publisher = owner_of(repair, index, &position);
-    if (publisher == NULL)
+    /* A lifted cancellation has no row. */
+    if (publisher == NULL || state == DELIVERY_PENDING)
         return 0;
     bool has_row = delivery_row_get(repair->transaction, publisher->id, position, &row, NULL) == 0;
     bool fits = has_row
@@ -254,18 +256,20 @@ static int count_all(struct repair *repair)
 
 /* ---- A lost progress ---- */
 
-/* A message that is lost is wanted, so that it becomes a dead letter. */
-static bool is_wanted(struct repair *repair, const struct filter *filter, uint64_t id,
-                      uint64_t *ret_key)
+static bool is_cancelled(struct repair *repair, uint32_t publisher_id, struct log_pair pair)
 {
-    struct body_reader reader = {0};
-    struct message message;
-    bool wanted = body_reader_open(repair->transaction, &reader, NULL) != 0 ||
-                  body_get(&reader, id, &message, NULL, NULL) != 0 ||
-                  filter_match(filter, message.attributes, message.payload);
-    body_reader_close(&reader);
-    (void)message_key(repair->transaction, id, ret_key, NULL);
-    return wanted;
+    struct message_place place;
+    bool holds = false;
+    if (message_place(repair->transaction, pair.id, &place, NULL) == 0 && place.cancelled)
+        (void)cancellation_holds(repair->transaction, publisher_id, pair.position, &holds, NULL);
+    return holds;
+}
+
+static int add_indexed(struct repair *repair, struct publisher_state *publisher, uint64_t position,
+                       const struct delivery_row *row)
+{
+    int rc = put_row(repair, publisher->id, position, row);
+    return rc == 0 ? index_row(repair, publisher, position, row) : rc;
 }
 
 /* How a publisher selects and sends. */
@@ -291,7 +295,15 @@ static int examine(struct repair *repair, struct publisher_state *publisher,
     }
     if (has_outcome(repair, publisher->id, pair.position))
         return 0;
-    bool wanted = is_wanted(repair, habits->filter, pair.id, &key);
+    if (is_cancelled(repair, publisher->id, pair)) {
+        row = (struct delivery_row){.state = DELIVERY_DISCARDED,
+                                    .since_ms = repair->store->global.clock_ms};
+        progress->discarded++;
+        return add_indexed(repair, publisher, pair.position, &row);
+    }
+    /* A message that is lost is wanted, so that it becomes a dead letter. */
+    bool wanted = !message_is_excluded(repair->transaction, pair.id, habits->filter);
+    (void)message_key(repair->transaction, pair.id, &key, NULL);
     if (publisher->ordering == ORDERING_KEY && key != 0)
         (void)blocked_get(repair->transaction, publisher->id, key, &blocked, NULL);
     if (habits->batches)
@@ -304,8 +316,7 @@ static int examine(struct repair *repair, struct publisher_state *publisher,
     *ret_doubt = true;
     row = row_in_doubt(repair, publisher, DELIVERY_RETRYING, key);
     row.due_ms = 1;
-    int rc = put_row(repair, publisher->id, pair.position, &row);
-    return rc == 0 ? index_row(repair, publisher, pair.position, &row) : rc;
+    return add_indexed(repair, publisher, pair.position, &row);
 }
 
 static int pause_publisher(struct repair *repair, uint32_t id, struct publisher_row *row)

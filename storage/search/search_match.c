@@ -104,8 +104,8 @@ static int derive(struct search *search, struct search_publisher *publisher,
         return 0;
     if (position < publisher->progress.start)
         return ERR_NOT_FOUND;
-    return view_derive(search->view, &publisher->progress, position, key_hash(message->key), arena,
-                       delivery, error);
+    return view_derive(search->view, &publisher->progress, position, message, arena, delivery,
+                       error);
 }
 
 int search_match_deliveries(struct search *search, const struct message *message, uint64_t position,

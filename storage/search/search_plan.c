@@ -65,13 +65,13 @@ static int add_bodies(struct search *search, uint64_t floor, struct error *error
     return search_add(search, STREAM_BODIES, DATABASE_MESSAGE, no_prefix, floor, UINT64_MAX, error);
 }
 
-static int add_scheduled(struct search *search, const struct search_scope *scope,
+static int add_scheduled(struct search *search, const struct search_scope *scope, uint64_t floor,
                          struct error *error)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < scope->count; i++)
         rc = search_add(search, STREAM_NUMBERS, DATABASE_SCHEDULED_ID, key_of_u32(scope->topics[i]),
-                        0, UINT64_MAX, error);
+                        floor, UINT64_MAX, error);
     return rc;
 }
 
@@ -246,7 +246,7 @@ static int plan_states(struct search *search, const struct search_scope *scope, 
     if (rc == 0 && (states == 0 || logged != 0))
         rc = add_logs(search, scope, logged, error);
     if (rc == 0 && (states == 0 || scheduled != 0))
-        rc = add_scheduled(search, scope, error);
+        rc = add_scheduled(search, scope, 0, error);
     return rc != 0 || (states != 0 && states == scheduled) ? rc : add_released(search, error);
 }
 
@@ -272,7 +272,7 @@ static int add_tail(struct search *search, const struct search_scope *scope, str
     int rc = search_add(search, STREAM_LOG, DATABASE_LOG, key_of_u32(search->topic_id), floor,
                         UINT64_MAX, error);
     if (rc == 0)
-        rc = add_scheduled(search, scope, error);
+        rc = add_scheduled(search, scope, floor, error);
     return rc == 0 ? search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix, floor,
                                 UINT64_MAX, error)
                    : rc;

@@ -381,24 +381,53 @@ int body_expected(int rc, uint64_t id, struct error *error)
                                            (unsigned long long)id);
 }
 
-int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret, struct error *error)
+static int head_get(struct body_reader *reader, size_t from, size_t length, struct message *ret,
+                    struct error *error)
 {
-    size_t from = 0;
-    size_t length = 0;
     struct slice head = {0};
-    int rc = find(reader, id, &from, &length, error);
-    if (rc == 0 && length < MESSAGE_HEADER_SIZE)
+    if (length < MESSAGE_HEADER_SIZE)
         return malformed(reader, ERR_CORRUPT, error);
-    if (rc == 0)
-        rc = content_get(reader, from, MESSAGE_HEADER_SIZE, &head, error);
+    int rc = content_get(reader, from, MESSAGE_HEADER_SIZE, &head, error);
     if (rc == 0 && message_head_size(head) > length)
         return malformed(reader, ERR_CORRUPT, error);
     if (rc == 0)
         rc = content_get(reader, from, message_head_size(head), &head, error);
+    return rc == 0 ? malformed(reader, message_head_decode(head, ret), error) : rc;
+}
+
+int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret, struct error *error)
+{
+    size_t from = 0;
+    size_t length = 0;
+    int rc = find(reader, id, &from, &length, error);
     if (rc != 0)
         return rc;
     ret->id = id;
-    return malformed(reader, message_head_decode(head, ret), error);
+    return head_get(reader, from, length, ret, error);
+}
+
+bool body_is_excluded(struct body_reader *reader, uint64_t id, const struct filter *filter)
+{
+    struct message message = {0};
+    if (filter_reads_payload(filter))
+        return body_get(reader, id, &message, NULL, NULL) == 0 &&
+               !filter_match(filter, message.attributes, message.payload);
+    return filter != NULL && body_get_head(reader, id, &message, NULL) == 0 &&
+           !filter_match(filter, message.attributes, slice_of(NULL, 0));
+}
+
+bool body_run_hides_key(struct body_reader *reader, struct slice key)
+{
+    size_t header = message_run_header_size(reader->run.count);
+    for (uint32_t i = 0; !reader->unreadable && i < reader->run.count; i++) {
+        struct run_place place = message_run_place(&reader->run, i);
+        struct message message = {0};
+        if (place.length > 0 && is_gone(reader, i) &&
+            head_get(reader, header + place.begin, place.length, &message, NULL) == 0 &&
+            slice_equal(message.key, key))
+            return true;
+    }
+    return false;
 }
 
 /* ---- Removing ---- */
@@ -586,6 +615,27 @@ int body_remove(struct transaction *transaction, uint32_t level, struct encoder 
     if (ret_bytes != NULL)
         *ret_bytes = bytes;
     return rc;
+}
+
+int body_compact(struct transaction *transaction, struct encoder *scratch, uint64_t id,
+                 struct error *error)
+{
+    struct removal removal = {.transaction = transaction, .scratch = scratch};
+    struct body_reader reader = {0};
+    int rc = body_reader_open(transaction, &reader, error);
+    if (rc == 0)
+        rc = body_run_at(&reader, id, error);
+    if (rc == 0 && (!holds(&reader, id) || reader.unreadable || reader.gone.length == 0))
+        rc = ERR_END;
+    if (rc == 0) {
+        removal_begin(&removal, &reader, NULL, 0);
+        rc = encode_rest(&removal, &reader, error);
+    }
+    body_reader_close(&reader);
+    if (rc != 0)
+        return rc == ERR_END || rc == ERR_CORRUPT ? 0 : rc;
+    rc = run_delete(&removal, error);
+    return rc == 0 ? run_put_rest(&removal, true, error) : rc;
 }
 
 /* ---- Changing ---- */

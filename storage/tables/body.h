@@ -17,6 +17,7 @@
 
 #include "storage/db/record.h"
 #include "storage/db/run.h"
+#include "storage/model/filter.h"
 
 /* A record of a message (command.h), and the time to set in it. */
 struct body_piece {
@@ -34,6 +35,10 @@ int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
 int body_remove(struct transaction *transaction, uint32_t level, struct encoder *scratch,
                 const uint64_t *ids, size_t count, uint64_t *ret_bytes, struct error *error);
 
+/* Rewrites the run of this id without the bytes of its removed messages, unless it is damaged.
+ * Needs FEATURE_LEVEL_CHUNKS. Overwrites `scratch`. */
+int body_compact(struct transaction *transaction, struct encoder *scratch, uint64_t id,
+                 struct error *error);
 /* Changes the due time of a scheduled message. Overwrites `scratch`. Errors: ERR_NOT_FOUND. */
 int body_reschedule(struct transaction *transaction, struct encoder *scratch, uint64_t id,
                     uint64_t schedule_ms, struct error *error);
@@ -68,6 +73,8 @@ int body_get(struct body_reader *reader, uint64_t id, struct message *ret, struc
 int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret,
                   struct error *error);
 
+/* Returns whether the filter excludes the message. False for NULL, and if it cannot be read. */
+bool body_is_excluded(struct body_reader *reader, uint64_t id, const struct filter *filter);
 /* Returns ERR_CORRUPT unless the message exists. */
 int body_check_exists(struct body_reader *reader, uint64_t id, struct error *error);
 /* Turns ERR_NOT_FOUND into ERR_CORRUPT, for a message that another record refers to. */
@@ -84,5 +91,7 @@ int body_run_at(struct body_reader *reader, uint64_t id, struct error *error);
 int body_run_from(struct body_reader *reader, uint64_t id, struct error *error);
 /* Returns ERR_CORRUPT, with the reason, if the current run is unreadable. */
 int body_run_check(struct body_reader *reader, struct error *error);
+/* Returns whether the current run still has the bytes of a removed message with this key. */
+bool body_run_hides_key(struct body_reader *reader, struct slice key);
 
 #endif

@@ -35,19 +35,27 @@ static bool is_old(const struct expiry *expiry, uint64_t time_ms)
     return clock_leaps_correct(expiry->leaps, time_ms) <= expiry->cutoff_ms;
 }
 
+/* Returns whether the publisher needs all messages that it has yet to examine. */
+static bool needs_all(const struct expiry *expiry, const struct expiry_publisher *publisher)
+{
+    return expiry->level < FEATURE_LEVEL_FILTERS ||
+           (publisher->filter == NULL && publisher->progress->ahead == 0);
+}
+
 /* What a message is to its publishers. */
 struct need {
     bool needed;
     bool open;
     bool discarded;
-    bool unexamined; /* It is pending at or above a publisher's `next`. */
+    bool unexamined; /* It is pending at or above the `next` of a publisher that needs all. */
 };
 
 /* Adds what the message is to one publisher. */
-static int need_add(struct transaction *transaction, const struct expiry *expiry,
-                    const struct expiry_publisher *publisher, const struct expired *message,
+static int need_add(struct body_reader *reader, const struct expiry *expiry,
+                    struct expiry_publisher *publisher, const struct expired *message,
                     struct need *need, struct error *error)
 {
+    struct transaction *transaction = reader->transaction;
     struct progress *progress = publisher->progress;
     uint64_t position = message->position;
     bool ahead = position >= progress->next;
@@ -69,7 +77,8 @@ static int need_add(struct transaction *transaction, const struct expiry *expiry
     bool done = rc == 0 && (row.state == DELIVERY_DELIVERED || row.state == DELIVERY_DISCARDED) &&
                 is_old(expiry, row.since_ms);
     need->discarded |= done && row.state == DELIVERY_DISCARDED;
-    need->unexamined |= ahead && !done;
+    need->unexamined |= ahead && !done && needs_all(expiry, publisher);
+    publisher->waits |= ahead && !done;
     if (rc == ERR_NOT_FOUND && !ahead) {
         rc = outcome_find(transaction, publisher->id, position, &item, error);
         done = rc == 0 && is_old(expiry, item.processed_ms);
@@ -82,6 +91,8 @@ static int need_add(struct transaction *transaction, const struct expiry *expiry
             done = rc == 0 && !parked;
         }
     }
+    if (!need->needed && (parked || (ahead && rc == ERR_NOT_FOUND)))
+        done = body_is_excluded(reader, message->id, publisher->filter);
     need->needed |= !done;
     return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? 0 : rc;
 }
@@ -91,9 +102,24 @@ static bool too_young(const struct expiry *expiry, const struct message *message
     return !is_old(expiry, message->received_ms) || !is_old(expiry, message->schedule_ms);
 }
 
+/* Counts an examined message for each publisher. */
+static void pass(struct expiry *expiry, uint64_t position, size_t payload_bytes)
+{
+    for (uint32_t i = 0; i < expiry->publisher_count; i++) {
+        struct expiry_publisher *publisher = &expiry->publishers[i];
+        bool ahead = position >= publisher->progress->next;
+        if ((ahead || publisher->progress->parked > 0) && filter_reads_payload(publisher->filter))
+            expiry->parsed += payload_bytes;
+        if (ahead && !publisher->waits) {
+            publisher->passed++;
+            publisher->passed_upto = position;
+        }
+    }
+}
+
 /* Adds the message if it has expired. Returns ERR_END if neither it nor a later one can have. */
-static int look_at(struct transaction *transaction, struct body_reader *reader,
-                   struct expiry *expiry, struct log_pair pair, struct error *error)
+static int look_at(struct body_reader *reader, struct expiry *expiry, struct log_pair pair,
+                   struct error *error)
 {
     struct message message = {0};
     struct need need = {0};
@@ -114,17 +140,17 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
     *expired = (struct expired){.position = pair.position,
                                 .id = pair.id,
                                 .key = key_hash(message.key),
-                                .unreadable = !readable};
+                                .unreadable = !readable,
+                                .cancelled = message.cancelled};
     for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++)
-        rc = need_add(transaction, expiry, &expiry->publishers[i], expired, &need, error);
+        rc = need_add(reader, expiry, &expiry->publishers[i], expired, &need, error);
     /* A message that cannot be read is old if a later one is. */
     bool certain = readable || expiry->kind != EXPIRY_OLD;
     if (certain)
         expiry->certain = expiry->count;
     if (rc != 0 || need.unexamined)
         return rc != 0 ? rc : ERR_END;
-    for (uint32_t i = 0; i < expiry->publisher_count; i++)
-        expiry->publishers[i].passed += pair.position >= expiry->publishers[i].progress->next;
+    pass(expiry, pair.position, message.payload.length);
     if (need.needed || (expiry->kind == EXPIRY_DISCARDED && !need.discarded)) {
         expiry->skipped++;
         return 0;
@@ -136,23 +162,22 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
     return 0;
 }
 
-/* Returns ERR_END if a publisher has yet to examine a message before the scan's first one. */
+/* Returns ERR_END if the publisher needs all, and has yet to examine a message before the scan's
+ * first one. */
 static int check_from(struct transaction *transaction, const struct expiry *expiry,
-                      struct error *error)
+                      struct expiry_publisher *publisher, struct error *error)
 {
     struct log_walk walk = {0};
     struct log_pair pair;
-    uint64_t lowest = expiry->from;
-    for (uint32_t i = 0; i < expiry->publisher_count; i++)
-        if (expiry->publishers[i].progress->next < lowest)
-            lowest = expiry->publishers[i].progress->next;
-    if (lowest == expiry->from)
+    publisher->waits = false;
+    if (publisher->progress->next >= expiry->from)
         return 0;
-    int rc = log_walk_open(transaction, expiry->topic_id, lowest, &walk, error);
+    int rc = log_walk_open(transaction, expiry->topic_id, publisher->progress->next, &walk, error);
     if (rc == 0)
         rc = log_walk_next(&walk, &pair, error);
     log_walk_close(&walk);
-    return rc == 0 && pair.position < expiry->from ? ERR_END : rc;
+    publisher->waits = rc == 0 && pair.position < expiry->from;
+    return publisher->waits && needs_all(expiry, publisher) ? ERR_END : rc;
 }
 
 static bool has_enough(const struct expiry *expiry)
@@ -175,9 +200,12 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct e
     expiry->bytes = 0;
     expiry->freed = 0;
     expiry->skipped = 0;
+    expiry->parsed = 0;
     for (uint32_t i = 0; i < expiry->publisher_count; i++)
         expiry->publishers[i].passed = 0;
-    int rc = check_from(transaction, expiry, error);
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++)
+        rc = check_from(transaction, expiry, &expiry->publishers[i], error);
     if (rc == 0)
         rc = log_walk_open(transaction, expiry->topic_id, expiry->from, &walk, error);
     if (rc == 0)
@@ -187,12 +215,12 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct e
         if (rc == 0 && pair.position > expiry->upto)
             break;
         if (rc == 0 && (i == EXPIRE_MAX || (i > 0 && looks > LOOKS_MAX) ||
-                        expiry->bytes > expiry->bytes_max)) {
+                        expiry->bytes > expiry->bytes_max || expiry->parsed > expiry->parsed_max)) {
             expiry->next = pair.position;
             break;
         }
         if (rc == 0)
-            rc = look_at(transaction, &reader, expiry, pair, error);
+            rc = look_at(&reader, expiry, pair, error);
         if (rc == 0)
             expiry->examined_upto = pair.position;
         looks += each;

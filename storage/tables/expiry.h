@@ -4,6 +4,8 @@
  * publishers has filtered it out, or has delivered or discarded it by then. A scan from the oldest
  * message skips those that a publisher still needs. It ends at the first one that is too young,
  * because times rise with the position, and at the first one that a publisher has yet to examine.
+ * From FEATURE_LEVEL_FILTERS on it goes further if that publisher may not need some later ones,
+ * because it has a filter or has discarded messages before their turn.
  * Damage is no error: what it leaves uncertain stays.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_EXPIRY_H
@@ -12,7 +14,11 @@
 #include "storage/db/record.h"
 #include "storage/db/run.h"
 #include "storage/model/command.h"
+#include "storage/model/filter.h"
 #include "storage/tables/progress.h"
+
+/* The `parsed_max` of EXPIRE: some 15 ms. The results of apply depend on it. */
+enum { EXPIRY_PARSED_MAX = 4 * 1024 * 1024 };
 
 /* Which messages a scan selects. */
 enum expiry_kind {
@@ -25,9 +31,12 @@ enum expiry_kind {
 struct expiry_publisher {
     uint32_t id;
     struct progress *progress; /* Borrowed. */
-    /* The result: the scan has passed so many messages that the publisher has not examined. They
-     * are its next ones, and end with `examined_upto`. */
+    struct filter *filter;     /* Borrowed; NULL: none, as always below FEATURE_LEVEL_FILTERS. */
+    /* The result: the publisher's next so many messages were discarded before their turn, and end
+     * with this position. */
     uint32_t passed;
+    uint64_t passed_upto;
+    bool waits; /* A message that it has yet to examine follows them. */
 };
 
 struct expired {
@@ -35,6 +44,7 @@ struct expired {
     uint64_t id;
     uint64_t key;    /* key_hash() */
     bool unreadable; /* Its key is unknown. */
+    bool cancelled;
 };
 
 struct expiry {
@@ -57,7 +67,8 @@ struct expiry {
     /* The scan ends once it has found this size, or skipped so many messages; 0: no limit. */
     uint64_t freed_max;
     uint32_t skipped_max;
-    uint32_t level; /* The store's feature level. */
+    uint64_t parsed_max; /* The scan pauses once filters have parsed more bytes of payloads. */
+    uint32_t level;      /* The store's feature level. */
     /* The result. The caller provides room for EXPIRE_MAX items. */
     struct expired *expired; /* Ascending. */
     uint32_t count;
@@ -67,6 +78,7 @@ struct expiry {
     uint64_t bytes;         /* The body_add_cost() of the expired messages. */
     uint64_t freed;         /* Their size, without those that are being sent. */
     uint32_t skipped;       /* Messages that were examined and stay. */
+    uint64_t parsed;
 };
 
 /* Sets `kind` and `freed_max` for a command's mode. Returns false if the topic allows nothing to be

@@ -160,6 +160,47 @@ int failures_put(const struct failures *failures, struct transaction *transactio
     return rc;
 }
 
+/* Finds the publisher's first row from *key on that has an answer, and sets *key. Errors: ERR_END. */
+static int next_answer(struct transaction *transaction, uint32_t publisher_id, struct key *key,
+                       struct failure_row *ret_row, struct error *error)
+{
+    struct key prefix = key_of_u32(publisher_id);
+    struct cursor cursor = {0};
+    int rc = cursor_open_lenient(transaction, DATABASE_FAILURE, key_slice(key), &cursor, error);
+    while (rc == 0) {
+        enum attempt_class class;
+        uint16_t status;
+        if (!cursor_within(&cursor, key_slice(&prefix)))
+            rc = ERR_END;
+        else if (!cursor.damaged && key_read_failure(cursor.key, &class, &status) == 0 &&
+                 status != 0 && failure_row_decode(cursor.content, ret_row) == 0 &&
+                 ret_row->text.length > 0)
+            break;
+        else
+            rc = cursor_next(&cursor, error);
+    }
+    if (rc == 0)
+        *key = key_of_slice(cursor.key);
+    cursor_close(&cursor);
+    return rc;
+}
+
+int failures_forget_answers(struct transaction *transaction, struct encoder *scratch,
+                            uint32_t publisher_id, struct error *error)
+{
+    struct key key = key_of_u32(publisher_id);
+    struct failure_row row;
+    int rc = 0;
+    while (rc == 0 && (rc = next_answer(transaction, publisher_id, &key, &row, error)) == 0) {
+        row.text.length = 0;
+        scratch->length = 0;
+        failure_row_encode(scratch, &row);
+        rc = record_put(transaction, DATABASE_FAILURE, key_slice(&key), encoder_slice(scratch),
+                        error);
+    }
+    return rc == ERR_END ? 0 : rc;
+}
+
 int failures_remove(struct transaction *transaction, uint32_t publisher_id, struct error *error)
 {
     struct key prefix = key_of_u32(publisher_id);

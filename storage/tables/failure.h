@@ -58,6 +58,9 @@ void failures_note(struct failures *failures, enum delivery_state state,
 int failures_put(const struct failures *failures, struct transaction *transaction,
                  struct encoder *scratch, uint32_t publisher_id, uint64_t now_ms,
                  struct error *error);
+/* Drops the texts that the publisher's target has answered. Overwrites `scratch`. */
+int failures_forget_answers(struct transaction *transaction, struct encoder *scratch,
+                            uint32_t publisher_id, struct error *error);
 /* Removes all rows of a publisher. */
 int failures_remove(struct transaction *transaction, uint32_t publisher_id, struct error *error);
 

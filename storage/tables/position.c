@@ -28,6 +28,8 @@ int message_place(struct transaction *transaction, uint64_t id, struct message_p
     if (rc == 0) {
         ret_place->topic_id = message.topic_id;
         ret_place->key = key_hash(message.key);
+        ret_place->schedule_ms = message.schedule_ms;
+        ret_place->cancelled = message.cancelled;
         rc = position_of(transaction, &message, &ret_place->position, error);
     }
     body_reader_close(&reader);
@@ -45,4 +47,13 @@ int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
     *ret_key = rc == 0 ? key_hash(message.key) : 0;
     body_reader_close(&reader);
     return record_is_lost(transaction, rc) ? 0 : rc;
+}
+
+bool message_is_excluded(struct transaction *transaction, uint64_t id, const struct filter *filter)
+{
+    struct body_reader reader = {0};
+    bool excluded = filter != NULL && body_reader_open(transaction, &reader, NULL) == 0 &&
+                    body_is_excluded(&reader, id, filter);
+    body_reader_close(&reader);
+    return excluded;
 }

@@ -7,6 +7,7 @@
 #define POSTOFFICE_STORAGE_POSITION_H
 
 #include "storage/db/record.h"
+#include "storage/model/filter.h"
 
 /* *ret_position is 0 if the message is still scheduled. */
 int position_of(struct transaction *transaction, const struct message *message,
@@ -16,6 +17,8 @@ struct message_place {
     uint32_t topic_id;
     uint64_t position; /* 0: it is still scheduled. */
     uint64_t key;      /* key_hash() */
+    uint64_t schedule_ms;
+    bool cancelled;
 };
 /* Reads the message. Errors: ERR_NOT_FOUND. */
 int message_place(struct transaction *transaction, uint64_t id, struct message_place *ret_place,
@@ -23,5 +26,8 @@ int message_place(struct transaction *transaction, uint64_t id, struct message_p
 /* Finds the hash of the key of a message that must exist. One that is lost to damage has none. */
 int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
                 struct error *error);
+
+/* Returns whether the filter excludes the message. False for NULL, and if it cannot be read. */
+bool message_is_excluded(struct transaction *transaction, uint64_t id, const struct filter *filter);
 
 #endif

@@ -81,6 +81,10 @@ static void progress_serialize(struct serializer *s, struct progress *progress)
         attempt_serialize(s, &progress->last_error);
     circuit_serialize(s, &progress->circuit);
     open_set_serialize(s, progress);
+    if (serialize_has_more(s, progress->removed_upto != 0)) {
+        serialize_u64(s, &progress->removed_upto);
+        serialize_check(s, progress->removed_upto != 0);
+    }
 }
 DEFINE_ENCODER(progress_encode, struct progress, progress_serialize)
 

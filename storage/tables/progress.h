@@ -22,9 +22,11 @@ struct progress {
     uint64_t start;       /* The publisher's first position. */
     uint64_t start_count; /* The topic's messages before `start`. */
     uint64_t next;        /* The first position not yet examined. */
-    uint64_t passed;      /* Positions in [start, next). */
+    uint64_t passed;      /* Positions in [start, next), and removed ones above. */
     /* Positions at or above `next` that were discarded before their turn. */
     uint64_t ahead;
+    /* The highest position that was removed before its turn; 0: none, which is not encoded. */
+    uint64_t removed_upto;
     uint64_t delivered;
     uint64_t filtered;
     uint64_t dead;

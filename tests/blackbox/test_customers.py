@@ -83,6 +83,7 @@ def test_a_customer_manages_its_endpoint(admin, name, receiver):
     assert states == ["delivered", "filtered", "delivered"]
     assert customer.post(f"/api/publishers/{own}/test").json()["data"]["test"]["status"] == 200
     others = {"filter": {"attributes": {"type": {"not": ["order.paid", "user.deleted"]}}}}
+    others["state"] = "filtered"
     assert customer.post(f"/api/publishers/{own}/replay", others).status == 202
     customer.wait_state(ids[1], "delivered")
     assert len(receiver.arrived()) == 4

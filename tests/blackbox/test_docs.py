@@ -262,12 +262,13 @@ def test_recovery(machine):
 
 
 def test_security(machine):
-    in_file, in_cluster, tls = blocks("docs/security.md")
+    in_file, in_cluster, tls, erase = blocks("docs/security.md")
     create, serve = in_file.splitlines()
     token = machine.run(create).split()[-1]
     first, _ = machine.start(serve)
     wait_ready(machine)
     machine.run(f"export POSTOFFICE_TOKEN={token}\n{in_cluster}")
+    machine.run(f"export POSTOFFICE_TOKEN={token}\npostoffice topic create orders\n{erase}")
     machine.end(first)
     issue(machine, "host", "chain.pem", "key.pem")
     serve, status = tls.splitlines()

@@ -11,7 +11,7 @@ from released_data import told_of, unpack
 pytestmark = pytest.mark.on_disk
 
 
-KNOWN = 5  # By this program.
+KNOWN = 6  # By this program.
 
 
 def level(node):
@@ -96,6 +96,15 @@ def test_nothing_new_begins_while_it_is_held(new_node, new_receiver, tmp_path):
     ):
         answer = node.request(method, path, new)
         assert answer.status == 409 and "feature level 5" in answer.json()["detail"], answer
+    for method, path, new in (
+        ("POST", "/api/tokens", {"name": "c", "role": "publish", "may_cancel": True}),
+        ("POST", f"/api/publishers/{kept}/replay", {"state": "filtered", "apply_filter": True}),
+        ("POST", "/api/topics/orders/cancel", {"key": "k"}),
+        ("POST", "/api/topics/orders/erase", {"key": "k"}),
+        ("DELETE", f"/api/messages/{failed}", None),
+    ):
+        answer = node.request(method, path, new)
+        assert answer.status == 409 and "feature level 6" in answer.json()["detail"], answer
     token = {"POSTOFFICE_TOKEN": node.token}
     done = run_program("cluster", "release-level", f"--url={node.url}", env=token)
     assert done.returncode == 0, done

@@ -81,6 +81,22 @@ def replay(site, publisher):
 # ---- What arrives ----
 
 
+def test_cancelled_and_erased_messages_stay_behind(site, centre, line, topic, secret):
+    later = {"topic": topic, "payload": 0, "schedule_at": "2099-01-01"}
+    cancelled = site.post("/api/messages", later).json()["id"]
+    assert site.post(f"/api/messages/{cancelled}/discard").status == 200
+    ids = site.publish_many([1, 2, 3, 4], topic)
+    options = {"active": False, "seconds_retry": 1, "retry_max_seconds": 1}
+    made = link(site, line.base, topic, bearer_token=secret, **options)
+    for erased in ids[1::2]:
+        assert site.delete(f"/api/messages/{erased}").status == 200
+    assert site.post(f"/api/publishers/{made}/resume").status == 200
+    site.wait_backlog(made)
+    assert stored(centre, topic) == [1, 3]
+    [before] = links(centre, topic)
+    wait_until(lambda: links(centre, topic) != [before], "it beats without its last message")
+
+
 def test_every_field_arrives_and_targets_see_the_site(site, centre, topic, linked, receiver):
     centre.publisher(receiver.url, topic)
     payload = '{"price": 1.10,\n "big": 123456789012345678901234567890}'

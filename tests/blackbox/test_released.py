@@ -25,7 +25,7 @@ RELEASED = f"{FOLDER}/0.1.0/postoffice"
 needs_released = pytest.mark.skipif(
     FOLDER is None, reason="needs the released programs: scripts/test --slow"
 )
-NEWEST_LEVEL = 5
+NEWEST_LEVEL = 6
 
 
 def differences(old, new, path=""):

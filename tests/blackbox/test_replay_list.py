@@ -43,6 +43,7 @@ def test_list_and_results(node, new_receiver):
         ["from", "to", "state", "class", "status", "key", "q", "filter"]
     )
     one = ended(node, replay(node, first)["id"])
+    nothing["apply_filter"] = False
     assert one["request"] == nothing
     assert one["action"] == "send" and one["topic"] == "orders"
     results = ("matched", "done", "delivered", "dead", "ambiguous", "discarded")

@@ -176,14 +176,6 @@ def test_called_off(node, receiver):
     assert [r.message_id for r in receiver.arrived()] == [later_one, later_one, message]
 
 
-def test_called_off_for_nobody(node):
-    node.topic()
-    message = node.post("/api/schedule_messages", body("2099-01-01T00:00:00Z")).json()["id"]
-    problem = assert_problem(node.post(f"/api/messages/{message}/discard"), 409)
-    assert "no publisher" in problem["detail"]
-    assert node.get("/api/topics/orders").json()["data"]["scheduled"] == 1
-
-
 def test_due_messages_keep_their_place_before_newer_ones(node, receiver):
     """Thousands are due at one moment, and more of one key are published while it passes."""
     node.topic()

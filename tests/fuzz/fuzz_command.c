@@ -123,6 +123,13 @@ static bool again_decision(struct encoder *out, const struct command *from)
           command_decision_step_encode(out, from->type, from->time_ms, &step));
 }
 
+static bool again_records(struct encoder *out, struct arena *arena, const struct command *from)
+{
+    struct command_records records;
+    AGAIN(command_records_decode(from->body, arena, &records),
+          command_records_encode(out, from->type, from->time_ms, &records));
+}
+
 static bool again_replay(struct encoder *out, struct arena *arena, const struct command *from)
 {
     struct command_replay_start start;
@@ -222,6 +229,9 @@ static bool again(struct encoder *out, struct arena *arena, const struct command
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
         return again_decision(out, from);
+    case COMMAND_CANCEL:
+    case COMMAND_ERASE:
+        return again_records(out, arena, from);
     case COMMAND_REPLAY_START:
     case COMMAND_REPLAY_STEP:
     case COMMAND_REPLAY_CANCEL:

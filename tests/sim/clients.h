@@ -33,6 +33,7 @@ enum action {
     ACTION_DISCARD_ALL,
     ACTION_REPLAY,
     ACTION_CANCEL,
+    ACTION_ERASE,
 };
 
 struct client {
@@ -48,7 +49,7 @@ struct client {
     uint32_t count;
     bool keyed;
     uint32_t publisher; /* Its id, or which one to create. */
-    uint64_t message;   /* To retry or discard. */
+    uint64_t message;   /* To retry, discard or erase. */
     enum delivery_state state;
     uint32_t replay;
     uint8_t filter;

@@ -248,6 +248,24 @@ void __wrap_scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id,
         __real_scheduler_passed(scheduler, publisher_id, next);
 }
 
+bool __real_replay_passes_filter(const struct replay *replay);
+bool __wrap_replay_passes_filter(const struct replay *replay);
+bool __wrap_replay_passes_filter(const struct replay *replay)
+{
+    return mutant_now == MUTANT_REPLAY_UNFILTERED || __real_replay_passes_filter(replay);
+}
+
+bool __real_pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
+                            uint64_t now_ms);
+bool __wrap_pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
+                            uint64_t now_ms);
+bool __wrap_pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
+                            uint64_t now_ms)
+{
+    return __real_pipeline_erased(pipeline, ids, mutant_now == MUTANT_ERASURE_UNHEARD ? 0 : count,
+                                  now_ms);
+}
+
 int __real_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error)

@@ -90,8 +90,9 @@ struct draft {
 struct ledger_replay {
     uint32_t publisher_id;
     bool discards;
-    uint32_t wanted; /* Set of 1 << enum model_state. */
-    unsigned kinds;  /* The kinds that its filter passes. */
+    bool names_filtered; /* Then its publisher's filter does not hold. */
+    uint32_t wanted;     /* Set of 1 << enum model_state. */
+    unsigned kinds;      /* The kinds that its filter passes. */
     /* What the leader had seen for its last steps, by term. A new leader may read before its
      * predecessor's step is applied. */
     struct draft drafts[DRAFTS_KEPT];
@@ -119,6 +120,8 @@ struct ledger_entry {
 };
 
 struct ledger {
+    bool may_erase;                           /* By the feature level. */
+    uint64_t erased_index[POSITIONS_MAX + 1]; /* The entry that has erased a position; 0: none. */
     struct model *model;
     uint64_t index;               /* The last recorded entry. */
     struct ledger_entry *entries; /* [index] */

@@ -200,8 +200,10 @@ static void record_circuit(struct world *world, const struct command *command,
 static void record_level(struct world *world, const struct command *command)
 {
     struct command_level level;
-    if (command_level_decode(command->body, &level) == 0)
-        world->ledger->has_batches = level.level >= FEATURE_LEVEL_SEQUENCES;
+    if (command_level_decode(command->body, &level) != 0)
+        return;
+    world->ledger->may_erase = level.level >= FEATURE_LEVEL_ERASE;
+    world->ledger->has_batches = level.level >= FEATURE_LEVEL_SEQUENCES;
 }
 
 /* ---- Decisions ---- */

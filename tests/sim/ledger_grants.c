@@ -215,7 +215,8 @@ void ledger_record_unpark(struct world *world, const struct command *command,
     const struct options_version *then = options_of_draft(world, id, unpark.from, entry);
     uint8_t key = key_at(world, unpark.from);
     for (uint64_t p = unpark.from; p <= unpark.upto; p++) {
-        if (!track_of(world, id, p)->parked || key_at(world, p) != key)
+        if (!ledger_has(world->ledger, id, p) || !track_of(world, id, p)->parked ||
+            key_at(world, p) != key)
             continue;
         track_of(world, id, p)->parked = false;
         check_walked(world, id, p, unpark.from, then, entry, command->time_ms);

@@ -42,11 +42,13 @@ void ledger_record_replay_start(struct world *world, const struct command *comma
     struct command_replay_start start;
     if (command_replay_start_decode(command->body, &start) != 0)
         return;
-    *replay_of(world, result->id) =
-        (struct ledger_replay){.publisher_id = start.publisher_id,
-                               .discards = start.request.action == REPLAY_DISCARD,
-                               .wanted = model_states_of(&start),
-                               .kinds = filter_kinds(start.filter)};
+    *replay_of(world, result->id) = (struct ledger_replay){
+        .publisher_id = start.publisher_id,
+        .discards = start.request.action == REPLAY_DISCARD,
+        .names_filtered = start.detailed ? (start.request.states >> DELIVERY_FILTERED & 1u) != 0
+                                         : !start.any_state && start.wanted == DELIVERY_FILTERED,
+        .wanted = model_states_of(&start),
+        .kinds = filter_kinds(start.filter)};
 }
 
 /* ---- Steps ---- */
@@ -64,11 +66,15 @@ void ledger_record_read(struct node *node, uint64_t seen, struct slice step)
     arena_close(&arena);
 }
 
-static bool asks_for(const struct ledger *ledger, const struct ledger_replay *replay,
+static bool asks_for(const struct ledger *ledger, const struct ledger_replay *replay, uint64_t seen,
                      uint64_t position, struct model_delivery told)
 {
     uint8_t kind = ledger_message(ledger, position)->kind;
-    return (replay->wanted >> told.state & 1u) != 0 && (replay->kinds >> kind & 1u) != 0;
+    unsigned kinds = replay->kinds;
+    if (!replay->discards && !replay->names_filtered)
+        kinds &= ledger_options(&ledger->publishers[replay->publisher_id], seen)->kinds;
+    return (replay->wanted >> told.state & 1u) != 0 && (kinds >> kind & 1u) != 0 &&
+           !(told.cancelled && told.state == MODEL_DISCARDED);
 }
 
 /* A waiting message may be opened, filtered or withdrawn after the leader's read, and the model
@@ -100,7 +106,8 @@ void ledger_check_replay_step(struct world *world, const struct command *command
         if (!ledger_has(ledger, replay->publisher_id, p))
             continue;
         struct model_delivery told = ledger_delivery(ledger, replay->publisher_id, p);
-        if (is_certain(replay, told, seen_ms) && taken != asks_for(ledger, replay, p, told))
+        if (is_certain(replay, told, seen_ms) &&
+            taken != asks_for(ledger, replay, draft->seen, p, told))
             oracle_violate(world, "replay %u %s position %lu (state %d)", step.replay_id,
                            taken ? "is not for, and takes," : "leaves out", (unsigned long)p,
                            told.state);

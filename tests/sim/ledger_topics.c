@@ -1,5 +1,5 @@
 /* Checks topics and removals. Retention removes only what nobody needs; deleting a publisher or a
- * topic removes what it had. No other undelivered message may disappear. */
+ * topic removes what it had. No other undelivered message may disappear, unless it is erased. */
 #include "ledger_internal.h"
 
 /* ---- Removed messages ---- */
@@ -46,6 +46,20 @@ static void record_expire(struct world *world, const struct command *command)
     struct command_expire expire;
     if (command_expire_decode(command->body, &expire) == 0)
         let_go(world, &expire);
+}
+
+static void record_erase(struct world *world, uint64_t index)
+{
+    struct ledger *ledger = world->ledger;
+    for (uint64_t p = 1; p <= ledger->position; p++) {
+        if (ledger->topic_of[p] == 0 ||
+            !model_is_gone(ledger->model, model_id_at(ledger->model, p)))
+            continue;
+        ledger->erased_index[p] = index;
+        for (uint32_t id = 1; id <= ledger->publisher_count; id++)
+            ledger_close_track(world, id, p);
+    }
+    let_go(world, NULL);
 }
 
 void ledger_record_room(struct world *world)
@@ -139,6 +153,9 @@ bool ledger_record_topic(struct world *world, const struct command *command,
         return true;
     case COMMAND_EXPIRE:
         record_expire(world, command);
+        return true;
+    case COMMAND_ERASE:
+        record_erase(world, index);
         return true;
     case COMMAND_PURGE:
     case COMMAND_TOPIC_PURGE:

@@ -107,6 +107,7 @@ static struct command_result record_edit(struct model *model, const struct comma
     struct command_topic_update topic;
     struct command_topic_delete deletion;
     struct command_expire expire;
+    struct command_records records;
     uint32_t id;
     switch (command->type) {
     case COMMAND_TOPIC_CREATE:
@@ -122,6 +123,10 @@ static struct command_result record_edit(struct model *model, const struct comma
     case COMMAND_EXPIRE:
         if (command_expire_decode(command->body, &expire) == 0)
             return naive_expire(naive, &expire);
+        break;
+    case COMMAND_ERASE:
+        if (command_records_decode(command->body, &model->arena, &records) == 0)
+            return naive_erase(naive, &records);
         break;
     case COMMAND_PUBLISHER_CREATE:
         return record_publisher(model, command);
@@ -194,6 +199,7 @@ static struct command_result tell(struct model *model, const struct command *com
     case COMMAND_LEVEL:
         model->naive->has_level_4 |= result->code == 0 && result->id >= 4;
         model->naive->has_level_5 |= result->code == 0 && result->id >= 5;
+        model->naive->has_level_6 |= result->code == 0 && result->id >= 6;
         break;
     case COMMAND_CIRCUIT:
         return record_circuit(model, command);
@@ -236,7 +242,7 @@ bool model_apply(struct model *model, const struct command *command,
         return false;
     /* For circuits, purges and the like, only the result's code matters. */
     bool counts = command->type == COMMAND_MESSAGES || command->type == COMMAND_RELEASE ||
-                  command->type == COMMAND_EXPIRE || command->type >= COMMAND_GRANT;
+                  command->type >= COMMAND_EXPIRE;
     return result->code != 0 || !counts ||
            (mine.id == result->id && mine.position == result->position &&
             mine.count == result->count);

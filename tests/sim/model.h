@@ -39,7 +39,8 @@ struct model_delivery {
     enum model_state state;
     bool ordered; /* It holds its place in the ordering, or did. */
     bool doubt;
-    uint32_t used; /* Attempts since the last decision. */
+    bool cancelled; /* Its message is. */
+    uint32_t used;  /* Attempts since the last decision. */
     uint32_t holds;
     uint32_t replay_id;
     uint64_t due_ms;

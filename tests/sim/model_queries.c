@@ -17,6 +17,7 @@ struct model_delivery model_delivery(const struct model *model, uint32_t publish
     const struct naive_cell *cell = &publisher->cells[position];
     told.state = states[cell->status];
     told.ordered = cell->ordered;
+    told.cancelled = model->naive->messages[model->naive->at[position]].cancelled;
     told.doubt = naive_doubt(cell);
     told.used = budget_used(cell->attempts, cell->budget_from);
     told.holds = cell->holds;

@@ -59,6 +59,8 @@
     X(RELEASE_LATE, "release-late", "scheduled messages come late")                                \
     X(REPLAY_SKIPS, "replay-skips", "a replay leaves out the last that it should send")            \
     X(REPLAY_UNMARKED, "replay-unmarked", "replayed messages are not marked")                      \
+    X(REPLAY_UNFILTERED, "replay-unfiltered", "a replay ignores its publisher's filter")           \
+    X(ERASURE_UNHEARD, "erasure-unheard", "a leader sends open messages that were erased")         \
     X(CANCEL_IGNORED, "cancel-ignored", "a cancelled replay goes on")                              \
     X(RETENTION_UNASKED, "retention-unasked", "retention removes what publishers still need")      \
     X(RETENTION_IDLE, "retention-idle", "retention removes nothing")                               \

@@ -154,6 +154,27 @@ static void begin_decision(struct client *client)
                              : ACTION_DISCARD_ALL;
 }
 
+/* Erases one of the last messages, or one that is open: mostly one that has yet to be sent. */
+static void begin_erase(struct client *client)
+{
+    struct world *world = client->world;
+    const struct ledger *ledger = world->ledger;
+    if (!ledger->may_erase || ledger->position == 0)
+        return;
+    client->message = dice_between(&world->dice, 1 + ledger->position * 3 / 4, ledger->position);
+    for (uint32_t id = 1; id <= ledger->publisher_count; id++)
+        for (uint64_t p = 1; p <= ledger->position; p++) {
+            const struct track *track = &ledger->tracks[id][p];
+            if (ledger_has(ledger, id, p) && track->open &&
+                dice_chance(&world->dice, track->undecided ? 100 : 900)) {
+                client->message = model_id_at(ledger->model, p);
+                client->publisher = id;
+            }
+        }
+    client->topic = 1 + client->publisher % OPERATOR_TOPICS;
+    client->action = ACTION_ERASE;
+}
+
 static void begin_replay(struct client *client)
 {
     static const enum delivery_state states[] = {DELIVERY_AMBIGUOUS, DELIVERY_DEAD,
@@ -210,6 +231,8 @@ static void begin_any(struct client *client)
         begin_replay(client);
     else if (choice < 260)
         begin_topic(client);
+    else if (choice < 700 && world->options.seed % 5 == 0 && world->options.link == NULL)
+        begin_erase(client);
 }
 
 bool operator_begin(struct client *client)

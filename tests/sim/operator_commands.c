@@ -127,6 +127,11 @@ void operator_encode(struct node *node, const struct client *client, uint32_t to
     case ACTION_REPLAY:
         encode_replay(node, client, out);
         break;
+    case ACTION_ERASE:
+        command_records_encode(
+            out, COMMAND_ERASE, node_wall_ms(node),
+            &(struct command_records){.topic_id = topic_id, .count = 1, .ids = &client->message});
+        break;
     case ACTION_CANCEL:
         command_id_encode(out, COMMAND_REPLAY_CANCEL, node_wall_ms(node), client->replay);
         break;

@@ -175,6 +175,12 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
     struct model_delivery told = ledger_delivery(ledger, id, position);
     trace(world, TRACE_SEND, node->id, id, position, send->doubt);
     check_leader(node, id, position);
+    if (ledger->erased_index[position] != 0) {
+        if (ledger->erased_index[position] <= catalog_applied_index(node->catalog))
+            oracle_violate(world, "publisher %u: position %lu is erased, and sent", id,
+                           (unsigned long)position);
+        return;
+    }
     if (publisher->exists && !track->open)
         oracle_violate(world, "publisher %u: position %lu is sent and not open", id,
                        (unsigned long)position);

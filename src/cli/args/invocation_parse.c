@@ -30,7 +30,7 @@ enum { HELP_ENTRIES = sizeof help_entries / sizeof *help_entries };
 struct parse {
     struct invocation *invocation;
     const struct flag *flags[FLAGS_MAX];
-    struct argp_option entries[FLAGS_MAX + HELP_ENTRIES + 1];
+    struct argp_option entries[2 * FLAGS_MAX + HELP_ENTRIES + 1];
     unsigned count;
 };
 
@@ -42,13 +42,16 @@ static int key_of(const struct parse *parse, unsigned index)
 
 static void make_entries(struct parse *parse)
 {
+    struct argp_option *entry = parse->entries;
     parse->count = subcommand_flags(parse->invocation->command, parse->flags);
     for (unsigned i = 0; i < parse->count; i++) {
         const struct flag *flag = parse->flags[i];
-        parse->entries[i] =
+        *entry++ =
             (struct argp_option){.name = flag->name, .key = key_of(parse, i), .arg = flag->value};
+        if (flag->abbreviation != NULL)
+            *entry++ = (struct argp_option){.name = flag->abbreviation, .flags = OPTION_ALIAS};
     }
-    memcpy(parse->entries + parse->count, help_entries, sizeof help_entries);
+    memcpy(entry, help_entries, sizeof help_entries);
 }
 
 /* ---- Checking values ---- */

@@ -40,6 +40,8 @@ enum flag_place {
 struct flag {
     const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
+    /* An abbreviation that stays valid although a newer flag begins in the same way; NULL: none. */
+    const char *abbreviation;
     enum flag_kind kind;
     const char *value;   /* The placeholder in --help; NULL for a switch. */
     const char *choices; /* The choices, if they are too long for `value`. */
@@ -105,6 +107,8 @@ extern const struct subcommand command_topic;
 extern const struct subcommand command_publisher;
 extern const struct subcommand command_message;
 extern const struct subcommand command_message_request;
+extern const struct subcommand command_message_cancel;
+extern const struct subcommand command_message_erase;
 extern const struct subcommand command_send;
 extern const struct subcommand command_listen;
 extern const struct subcommand command_search;

@@ -234,7 +234,8 @@ static const struct subcommand command_retry = {
 static const struct subcommand command_discard = {
     .name = "discard",
     .summary = "discard a message: it is not sent any more",
-    .detail = "A scheduled message can only be discarded for all publishers.",
+    .detail = "A scheduled message can only be discarded for all publishers. That cancels it: "
+              "later publishers do not get it either.",
     .arguments = "ID",
     .flags = decision_flags,
     .example = "postoffice message discard 42 --publisher 3",
@@ -243,12 +244,17 @@ static const struct subcommand command_discard = {
     .run = discard,
 };
 
-static const struct subcommand *const children[] = {&command_show, &command_message_request,
-                                                    &command_retry, &command_discard, NULL};
+static const struct subcommand *const children[] = {&command_show,
+                                                    &command_message_request,
+                                                    &command_retry,
+                                                    &command_discard,
+                                                    &command_message_cancel,
+                                                    &command_message_erase,
+                                                    NULL};
 
 const struct subcommand command_message = {
     .name = "message",
-    .summary = "show, retry or discard one message",
+    .summary = "show, retry, discard, cancel or erase messages",
     .children = children,
 };
 

@@ -95,6 +95,32 @@ static int discard(const struct invocation *invocation, struct client *client, c
     return STATUS_FAILED;
 }
 
+/* Scheduled messages belong to no publisher yet, so a discard leaves them. */
+static void tell_scheduled(const struct invocation *invocation, struct client *client)
+{
+    struct encoder path = {0};
+    const char *key = flag_text(invocation, "key");
+    const char *text = flag_text(invocation, "q");
+    path_add(&path, "/api/messages?state=scheduled&deliveries=1&limit=100", NULL, NULL);
+    path_query(&path, "publisher", argument_at(invocation, 0));
+    if (key != NULL && key[0] != '\0')
+        path_query(&path, "key", key);
+    if (text != NULL && text[0] != '\0')
+        path_query(&path, "q", text);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(&path)});
+    size_t count = json_array_size(json_object_get(answer.json, "data"));
+    bool more = json_is_string(json_object_get(answer.json, "next_cursor"));
+    if (count > 0)
+        fprintf(stderr, "%s%zu scheduled message%s left", more ? "at least " : "", count,
+                count == 1 ? " is" : "s are");
+    else if (more)
+        fputs("scheduled messages may be left", stderr);
+    if (count > 0 || more)
+        fputs(": `postoffice message cancel' cancels those of a key\n", stderr);
+    encoder_close(&path);
+}
+
 static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, "/replay");
@@ -105,6 +131,8 @@ static int run(struct invocation *invocation)
         status = discard_ask(invocation, client, encoder_text(&path), body);
     if (status == STATUS_CONTINUE)
         status = discard(invocation, client, encoder_text(&path), body);
+    if (status == STATUS_DONE)
+        tell_scheduled(invocation, client);
     json_decref(body);
     client_free(client);
     encoder_close(&path);
@@ -122,7 +150,7 @@ const struct subcommand command_publisher_discard = {
     .summary = "discard many undelivered messages of a publisher",
     .detail = "Their number is shown first, and on a terminal you are asked. A message must match "
               "all filters; without filters, all undelivered messages are discarded. Messages that "
-              "arrive later are not affected.",
+              "arrive later or are scheduled are not affected.",
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice publisher discard 3 --state dead --class timeout",

@@ -26,6 +26,11 @@ static void show_replay(const struct invocation *invocation, const json_t *data)
 
 static void show_started(const struct invocation *invocation, const json_t *data)
 {
+    if (json_count_of(data, "outside_filter") > 0)
+        fprintf(stderr,
+                "warning: the publisher's filter excludes %lld of the messages; --apply-filter "
+                "leaves them out\n",
+                json_count_of(data, "outside_filter"));
     if (!flag_given(invocation, "dry-run")) {
         outcome_print(data, "replay %lld has started", json_count_of(data, "id"));
         fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n", json_count_of(data, "id"));
@@ -67,11 +72,17 @@ static int start(struct invocation *invocation)
 
 static const struct flag start_flags[] = {
     {.name = "action",
+     .abbreviation = "a",
      .kind = FLAG_CHOICE,
      .value = "send|discard",
      .place = PLACE_BODY,
      .help = "send: send settled messages again (default). discard: discard undelivered messages"},
     {.include = replay_filters},
+    {.name = "apply-filter",
+     .kind = FLAG_SWITCH,
+     .place = PLACE_BODY,
+     .help = "with --state filtered: leave out what the publisher's present filter excludes, as "
+             "all other replays do"},
     {.name = "dry-run",
      .kind = FLAG_SWITCH,
      .place = PLACE_BODY,
@@ -86,7 +97,8 @@ static const struct subcommand command_start = {
     .arguments = "PUBLISHER",
     .flags = start_flags,
     .example = "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
-               "postoffice replay start 3 --state dead",
+               "postoffice replay start 3 --state dead\n"
+               "postoffice replay start 3 --state filtered --apply-filter",
     .uses_api = true,
     .list_command = "postoffice publisher list",
     .run = start,

@@ -38,7 +38,8 @@ static uint64_t expiry_from_flag(const struct invocation *invocation)
 static struct token token_from_flags(const struct invocation *invocation, struct arena *arena)
 {
     struct token token = {.name = slice_text(flag_text(invocation, "name")),
-                          .expires_ms = expiry_from_flag(invocation)};
+                          .expires_ms = expiry_from_flag(invocation),
+                          .may_cancel = flag_given(invocation, "may-cancel")};
     const char *field = "topics";
     const char *fault = NULL;
     const char *topics = flag_text(invocation, "topics");
@@ -105,6 +106,9 @@ static const struct flag create_flags[] = {
      .value = "WHEN",
      .help = "after how long it ends, such as 1h or 90d, or when: 2026-01-31T12:00:00Z (default: "
              "never)"},
+    {.name = "may-cancel",
+     .kind = FLAG_SWITCH,
+     .help = "let a token of role publish cancel scheduled messages by their key"},
     {.include = file_flag},
     {.name = NULL},
 };

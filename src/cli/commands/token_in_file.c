@@ -17,11 +17,12 @@ static json_t *topics_json(struct slice topics)
 json_t *token_json(const struct token *token)
 {
     char text[TIME_TEXT_SIZE];
-    /* Without a time the member is left out, because older nodes refuse it. */
-    return json_pack("{s:s#, s:s, s:o, s:s*}", "name", token->name.data, (int)token->name.length,
-                     "role", role_text(token->role), "topics", topics_json(token->topics),
-                     "expires_at",
-                     token->expires_ms == 0 ? NULL : time_text(token->expires_ms, text));
+    /* Members that are not set are left out, because older nodes refuse them. */
+    return json_pack("{s:s#, s:s, s:o, s:s*, s:o*}", "name", token->name.data,
+                     (int)token->name.length, "role", role_text(token->role), "topics",
+                     topics_json(token->topics), "expires_at",
+                     token->expires_ms == 0 ? NULL : time_text(token->expires_ms, text),
+                     "may_cancel", token->may_cancel ? json_true() : NULL);
 }
 
 static int failed(const struct error *error)

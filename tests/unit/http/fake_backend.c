@@ -447,6 +447,11 @@ static void on_message_discard(void *context, uint64_t ticket, uint64_t id, uint
     on_message_decide(context, ticket, "discard", id, publisher_id);
 }
 
+static void on_selection(void *context, uint64_t ticket, const struct backend_selection *selection)
+{
+    on_message_decide(context, ticket, "select", selection->id, 0);
+}
+
 static void answer_replay(struct fake_backend *fake, uint64_t ticket)
 {
     static struct replay_view replay = {.replay = {.id = 7,
@@ -842,6 +847,8 @@ struct backend fake_backend(struct fake_backend *fake)
         .message_request = on_message_request,
         .message_retry = on_message_retry,
         .message_discard = on_message_discard,
+        .messages_cancel = on_selection,
+        .messages_erase = on_selection,
         .publisher_create = on_publisher_create,
         .publisher_list = on_publisher_list,
         .publisher_get = on_publisher_get,

@@ -371,6 +371,19 @@ static void append_publisher_clients(struct encoder *out)
     command_publisher_update_encode(out, 1, &update);
 }
 
+static void append_cancel(struct encoder *out)
+{
+    struct command_records records = {.topic_id = 3, .count = 1, .ids = &(uint64_t){7}};
+    command_records_encode(out, COMMAND_CANCEL, 1, &records);
+}
+
+static void append_erase(struct encoder *out)
+{
+    struct command_records records = {
+        .topic_id = 3, .kind = RECORDS_RUNS, .audit_id = 9, .count = 1, .ids = &(uint64_t){7}};
+    command_records_encode(out, COMMAND_ERASE, 1, &records);
+}
+
 void encode_sample(struct encoder *out, enum sample sample)
 {
     static void (*const encoders[SAMPLES])(struct encoder *) = {
@@ -412,6 +425,8 @@ void encode_sample(struct encoder *out, enum sample sample)
         [SAMPLE_MEMBER_ADD] = append_member_add,
         [SAMPLE_PUBLISHER_CLIENTS] = append_publisher_clients,
         [SAMPLE_MEMBER_REMOVE] = append_member_remove,
+        [SAMPLE_CANCEL] = append_cancel,
+        [SAMPLE_ERASE] = append_erase,
     };
     encoders[sample](out);
 }
@@ -501,6 +516,9 @@ int decode_body(const struct command *command, struct arena *arena)
         return command_release_decode(command->body, &release);
     case COMMAND_EXPIRE:
         return command_expire_decode(command->body, &expire);
+    case COMMAND_CANCEL:
+    case COMMAND_ERASE:
+        return command_records_decode(command->body, arena, &(struct command_records){0});
     case COMMAND_UNPARK:
         return command_unpark_decode(command->body, arena, &unpark);
     case COMMAND_RETRY:

@@ -18,12 +18,15 @@ static void cells_free(struct naive_publisher *publisher)
         free(publisher->cells[i].tries);
     free(publisher->cells);
     publisher->cells = NULL;
+    filter_unref(publisher->filter);
+    publisher->filter = NULL;
 }
 
 void naive_free(struct naive *naive)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
         cells_free(&naive->publishers[id]);
+    arena_close(&naive->texts);
     free(naive);
 }
 
@@ -87,6 +90,8 @@ static void take_options(struct naive_publisher *publisher, const struct publish
     publisher->guarantee = options->guarantee;
     publisher->ordering = options->ordering;
     publisher->on_poison = options->on_poison;
+    filter_unref(publisher->filter);
+    publisher->filter = filter_of_stored(options->filter);
     publisher->updated_ms = now_ms;
     memset(publisher->target, 0, sizeof publisher->target);
     memcpy(publisher->target, options->target.data, options->target.length);

@@ -9,6 +9,7 @@
 #define POSTOFFICE_TESTS_STORAGE_NAIVE_H
 
 #include "fixture.h"
+#include "storage/model/filter.h"
 
 /* A smaller one is quicker to make and to free. */
 #ifndef NAIVE_MESSAGES_MAX
@@ -62,6 +63,9 @@ enum naive_twist {
     TWIST_NOTHING_DROPPED,
     TWIST_NO_ROOM_MADE,
     TWIST_YOUNG_LETTERS_DISCARDED,
+    TWIST_CANCELLED_FOR_PRESENT,
+    TWIST_EXCLUDED_KEEPS,
+    TWIST_OPEN_NOT_ERASED,
     TWIST_COUNT,
 };
 
@@ -96,6 +100,7 @@ struct naive_cell {
     uint32_t counts_for; /* This replay waits for its result; 0: none does. */
     bool doubt;
     bool ordered;
+    bool lifted;  /* Its cancelled message was retried before its turn. */
     uint64_t key; /* Of an ordered one. */
     uint64_t due_ms;
     uint64_t since_ms;
@@ -115,6 +120,8 @@ struct naive_publisher {
     enum guarantee guarantee;
     enum ordering ordering;
     enum poison on_poison;
+    struct filter *filter;
+    uint64_t removed_upto; /* The last position that was removed before its turn. */
     bool paused;
     uint64_t updated_ms;
     uint64_t start;
@@ -145,6 +152,9 @@ struct naive_message {
     uint64_t size;
     uint64_t position; /* 0: none yet. */
     bool gone;
+    bool cancelled;
+    struct slice attributes; /* These two are for filters. */
+    struct slice payload;
 };
 
 /* A request that was carried out under a key. It counts while its time is not over; then its place
@@ -184,6 +194,8 @@ struct naive {
     struct naive_key keys[NAIVE_KEYS];
     bool has_level_4;
     bool has_level_5;
+    bool has_level_6;
+    struct arena texts;
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];
     uint64_t event_count;                    /* That ever were. */
@@ -217,6 +229,8 @@ struct command_result naive_messages_once(struct naive *naive, const struct idem
                                           const struct message *messages, uint32_t count);
 struct command_result naive_release(struct naive *naive, const struct command_release *release);
 struct command_result naive_expire(struct naive *naive, const struct command_expire *expire);
+struct command_result naive_cancel(struct naive *naive, const struct command_records *records);
+struct command_result naive_erase(struct naive *naive, const struct command_records *records);
 struct command_result naive_grant(struct naive *naive, const struct command_grant *grant);
 struct command_result naive_unpark(struct naive *naive, const struct command_unpark *unpark);
 struct command_result naive_outcomes(struct naive *naive, const struct command_outcomes *outcomes);
@@ -249,7 +263,15 @@ struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id, uin
                                  enum naive_status status);
 void naive_settled(struct naive *naive, uint32_t replay_id, enum naive_status status);
 
-/* Discards the message at all its publishers. Returns at how many that has changed something. */
+/* Returns whether the publisher's filter excludes the message, from the level on at which apply asks. */
+bool naive_excludes(const struct naive *naive, uint32_t publisher_id, uint64_t position);
+/* The same, if the delivery has yet to meet that filter. */
+bool naive_is_unwanted(const struct naive *naive, uint32_t publisher_id, uint64_t position);
+/* Returns the status that users and grants see: a cancelled message is discarded before its turn. */
+enum naive_status naive_shown(const struct naive *naive, uint32_t publisher_id, uint64_t position);
+/* Removes a message. What is still pending of it was filtered. */
+void naive_remove(struct naive *naive, uint64_t position);
+/* Discards the message at all publishers that want it. Returns at how many that was a change. */
 uint32_t naive_drop(struct naive *naive, uint64_t position);
 /* Removes what the topic allows for so many bytes more. Returns the discarded deliveries. */
 uint32_t naive_make_room(struct naive *naive, uint32_t topic_id, uint64_t bytes);
@@ -276,6 +298,8 @@ enum explain_reason naive_explain(const struct naive *naive, uint64_t id, uint32
 uint32_t naive_count(const struct naive *naive, uint32_t publisher_id, enum naive_status status);
 /* There is, or was, a message of the publisher's there. */
 bool naive_wants(const struct naive *naive, uint32_t publisher_id, uint64_t position);
+/* There still is one. */
+bool naive_has(const struct naive *naive, uint32_t publisher_id, uint64_t position);
 
 /* Compares all that the queries say with all that the arrays say; the first difference is described
  * in `words`, and false returned. `deep` looks at every message, else at a few. */

@@ -96,6 +96,23 @@ static int decide(struct naive *naive, bool is_discard, uint32_t publisher_id, u
     return is_discard ? discard(naive, publisher, position) : retry(naive, publisher, position);
 }
 
+/* The same for a command that names the message, and perhaps the publisher. */
+static int decide_named(struct naive *naive, bool is_discard, uint32_t id, uint64_t position,
+                        bool names_publisher)
+{
+    struct naive_cell *cell = &naive->publishers[id].cells[position];
+    if (is_discard || !naive_wants(naive, id, position) ||
+        naive_shown(naive, id, position) != NAIVE_DISCARDED)
+        return decide(naive, is_discard, id, position);
+    if (position >= naive->publishers[id].next) {
+        *cell = (struct naive_cell){.status = NAIVE_UNSEEN, .lifted = true};
+        return 0;
+    }
+    return !names_publisher && naive_excludes(naive, id, position)
+               ? ERR_CONFLICT
+               : decide(naive, false, id, position);
+}
+
 static void decide_all(struct naive *naive, bool is_discard, uint64_t position, uint32_t topic_id,
                        struct command_result *result)
 {
@@ -104,7 +121,7 @@ static void decide_all(struct naive *naive, bool is_discard, uint64_t position, 
         if (naive_find(naive, id) == NULL || naive->publishers[id].topic_id != topic_id ||
             !naive_wants(naive, id, position))
             continue;
-        int code = decide(naive, is_discard, id, position);
+        int code = decide_named(naive, is_discard, id, position, false);
         if (code == 0)
             result->count++;
         else if (code == ERR_BUSY || worst == ERR_CONFLICT)
@@ -116,9 +133,11 @@ static void decide_all(struct naive *naive, bool is_discard, uint64_t position, 
 
 uint32_t naive_drop(struct naive *naive, uint64_t position)
 {
-    struct command_result result = {0};
-    decide_all(naive, true, position, naive->messages[naive->at[position]].topic_id, &result);
-    return result.count;
+    uint32_t count = 0;
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        if (naive_find(naive, id) != NULL && !naive_is_unwanted(naive, id, position))
+            count += decide(naive, true, id, position) == 0;
+    return count;
 }
 
 /* It takes the next position, and was due now; an error otherwise. */
@@ -131,8 +150,9 @@ static int place_scheduled(struct naive *naive, struct naive_message *message,
             naive->publishers[id].exists && naive->publishers[id].topic_id == message->topic_id;
     if (discard->publisher_id != 0)
         return ERR_INVALID;
-    if (publishers == 0)
+    if (publishers == 0 && !naive->has_level_6)
         return ERR_CONFLICT;
+    message->cancelled = naive->has_level_6;
     message->position = ++naive->sequence;
     naive->at[message->position] = discard->message_id;
     if (naive->twist != TWIST_DISCARD_KEEPS_DUE)
@@ -159,6 +179,10 @@ struct command_result naive_decision(struct naive *naive, bool is_discard,
     result.topic_id = message->topic_id;
     if (decision->publisher_id == 0) {
         decide_all(naive, is_discard, message->position, message->topic_id, &result);
+        if (result.position != 0 && result.count == 0) {
+            result.code = 0;
+            result.count = 1;
+        }
         return result;
     }
     struct naive_publisher *publisher = naive_find(naive, decision->publisher_id);
@@ -166,7 +190,7 @@ struct command_result naive_decision(struct naive *naive, bool is_discard,
         result.code = ERR_NOT_FOUND;
         return result;
     }
-    int code = decide(naive, is_discard, decision->publisher_id, message->position);
+    int code = decide_named(naive, is_discard, decision->publisher_id, message->position, true);
     result.count = code == 0;
     result.code = code == ERR_EXISTS ? 0 : code;
     return result;
@@ -213,6 +237,60 @@ struct command_result naive_decision_step(struct naive *naive, bool is_discard,
         }
     if (looked > 0 && looked == step->rows_max && last < step->upto)
         result.position = last + 1;
+    return result;
+}
+
+/* ---- Cancel, erase ---- */
+
+static bool is_in_topic(const struct naive *naive, uint64_t id, uint32_t topic_id)
+{
+    return id <= naive->sequence && naive->messages[id].topic_id == topic_id &&
+           !naive->messages[id].gone;
+}
+
+struct command_result naive_cancel(struct naive *naive, const struct command_records *records)
+{
+    struct command_result result = naive_answer(naive, 0);
+    if (naive_topic(naive, records->topic_id) == NULL)
+        return naive_answer(naive, ERR_NOT_FOUND);
+    result.topic_id = records->topic_id;
+    for (uint32_t i = 0; i < records->count; i++) {
+        uint64_t id = records->ids[i];
+        if (!is_in_topic(naive, id, records->topic_id) || naive->messages[id].position != 0)
+            continue;
+        naive_decision(naive, true, &(struct command_decision){.message_id = id});
+        if (result.count++ == 0)
+            result.position = naive->messages[id].position;
+    }
+    return result;
+}
+
+static void erase(struct naive *naive, struct naive_message *message)
+{
+    if (message->position == 0) {
+        naive->topics[message->topic_id].bytes -= message->size;
+        *message = (struct naive_message){.gone = true};
+        return;
+    }
+    for (uint32_t id = 1; id <= naive->publisher_count && naive->twist != TWIST_OPEN_NOT_ERASED;
+         id++)
+        naive_withdraw(naive, &(struct command_positions){id, 1, &message->position});
+    decide_all(naive, true, message->position, message->topic_id, &(struct command_result){0});
+    naive_remove(naive, message->position);
+}
+
+struct command_result naive_erase(struct naive *naive, const struct command_records *records)
+{
+    struct command_result result = naive_answer(naive, 0);
+    if (naive_topic(naive, records->topic_id) == NULL)
+        return naive_answer(naive, ERR_NOT_FOUND);
+    result.topic_id = records->topic_id;
+    for (uint32_t i = 0; i < records->count; i++) {
+        if (!is_in_topic(naive, records->ids[i], records->topic_id))
+            continue;
+        erase(naive, &naive->messages[records->ids[i]]);
+        result.count++;
+    }
     return result;
 }
 

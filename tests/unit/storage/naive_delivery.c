@@ -13,6 +13,34 @@ bool naive_wants(const struct naive *naive, uint32_t publisher_id, uint64_t posi
            position >= publisher->start && publisher->cells[position].status != NAIVE_ABSENT;
 }
 
+bool naive_has(const struct naive *naive, uint32_t publisher_id, uint64_t position)
+{
+    return naive_wants(naive, publisher_id, position) && !naive->messages[naive->at[position]].gone;
+}
+
+enum naive_status naive_shown(const struct naive *naive, uint32_t publisher_id, uint64_t position)
+{
+    const struct naive_cell *cell = &naive->publishers[publisher_id].cells[position];
+    bool cancelled = cell->status == NAIVE_UNSEEN && !cell->lifted &&
+                     naive->messages[naive->at[position]].cancelled &&
+                     naive->twist != TWIST_CANCELLED_FOR_PRESENT;
+    return cancelled ? NAIVE_DISCARDED : cell->status;
+}
+
+bool naive_excludes(const struct naive *naive, uint32_t publisher_id, uint64_t position)
+{
+    const struct naive_message *message = &naive->messages[naive->at[position]];
+    return naive->has_level_6 && !filter_match(naive->publishers[publisher_id].filter,
+                                               message->attributes, message->payload);
+}
+
+bool naive_is_unwanted(const struct naive *naive, uint32_t publisher_id, uint64_t position)
+{
+    enum naive_status status = naive->publishers[publisher_id].cells[position].status;
+    return (status == NAIVE_UNSEEN || status == NAIVE_PARKED) &&
+           naive_excludes(naive, publisher_id, position) && naive->twist != TWIST_EXCLUDED_KEEPS;
+}
+
 uint32_t naive_count(const struct naive *naive, uint32_t publisher_id, enum naive_status status)
 {
     uint32_t count = 0;
@@ -117,10 +145,15 @@ static bool discarded_agree(struct naive *naive, const struct command_grant *gra
 {
     if (naive->twist == TWIST_DISCARD_UNSEEN_BY_GRANT)
         return true;
-    for (uint64_t p = grant->from; p <= grant->upto; p++)
-        if ((naive_cell_in(naive, grant->publisher_id, p, NAIVE_DISCARDED) != NULL) !=
-            listed(grant->discarded, grant->discarded_count, p))
+    for (uint64_t p = grant->from; p <= grant->upto; p++) {
+        uint32_t id = grant->publisher_id;
+        bool named = listed(grant->discarded, grant->discarded_count, p);
+        /* It is up to the leader to name a cancelled one. */
+        enum naive_status status =
+            named ? naive_shown(naive, id, p) : naive->publishers[id].cells[p].status;
+        if (named != (naive_has(naive, id, p) && status == NAIVE_DISCARDED))
             return false;
+    }
     return true;
 }
 
@@ -146,9 +179,9 @@ static int grant_code(struct naive *naive, const struct command_grant *grant)
     if (code != 0)
         return code;
     for (uint64_t p = grant->from; p <= grant->upto; p++)
-        there += naive_wants(naive, id, p);
+        there += naive_has(naive, id, p);
     if (there != grant->examined)
-        return ERR_INVALID;
+        return grant->from <= publisher->removed_upto ? ERR_STALE : ERR_INVALID;
     for (uint32_t i = 0; i < grant->open_count; i++)
         if (publisher->ordering == ORDERING_KEY && grant->open_keys != NULL &&
             naive->twist != TWIST_HELD_KEY_OPENED && naive_held(naive, id, grant->open_keys[i]))
@@ -178,8 +211,13 @@ struct command_result naive_grant(struct naive *naive, const struct command_gran
     if (result.code != 0)
         return result;
     for (uint64_t p = grant->from; p <= grant->upto; p++)
-        if (naive_wants(naive, id, p) && !listed(grant->discarded, grant->discarded_count, p))
+        if (naive_has(naive, id, p) && !listed(grant->discarded, grant->discarded_count, p))
             publisher->cells[p].status = NAIVE_FILTERED;
+    for (uint32_t i = 0; i < grant->discarded_count; i++) {
+        struct naive_cell *cell = &publisher->cells[grant->discarded[i]];
+        if (cell->status == NAIVE_UNSEEN)
+            *cell = (struct naive_cell){.status = NAIVE_DISCARDED, .since_ms = naive->clock_ms};
+    }
     for (uint32_t i = 0; i < grant->open_count; i++)
         cell_open(publisher, grant->open[i], grant->open_keys == NULL ? 0 : grant->open_keys[i]);
     for (uint32_t i = 0; i < grant->parked_count; i++)

@@ -304,10 +304,10 @@ static bool ahead_equal(const struct comparison *c, uint32_t id)
     uint32_t k = 0;
     must(query_ahead(c->view, id, 0, 40, SIZE_MAX, c->arena, &items, &count, &error), &error);
     for (uint64_t p = want->next; p <= c->naive->sequence && k < 40; p++) {
-        if (!naive_wants(c->naive, id, p))
+        if (!naive_has(c->naive, id, p))
             continue;
         const struct naive_message *message = &c->naive->messages[c->naive->at[p]];
-        bool discarded = want->cells[p].status == NAIVE_DISCARDED;
+        bool discarded = naive_shown(c->naive, id, p) == NAIVE_DISCARDED;
         SAME("feed end", id, p, k < count, true);
         SAME("feed", id, p, items[k].position, p);
         SAME("feed message", id, p, items[k].message.id, c->naive->at[p]);
@@ -397,7 +397,9 @@ static bool delivery_equal(const struct comparison *c, uint64_t position,
     bool settled = cell->status == NAIVE_DEAD || cell->status == NAIVE_AMBIGUOUS ||
                    cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED;
     SAME("wanted", id, position, naive_wants(c->naive, id, position), true);
-    SAME("state", id, position, got->state, state_of(cell));
+    SAME("state", id, position, got->state,
+         naive_shown(c->naive, id, position) == NAIVE_DISCARDED ? DELIVERY_DISCARDED
+                                                                : state_of(cell));
     SAME("is open", id, position, got->open, open);
     SAME("attempts", id, position, got->attempts, open ? cell->attempts - 1 : cell->attempts);
     SAME("processed", id, position, got->processed_ms, settled ? cell->since_ms : 0);
@@ -431,6 +433,7 @@ static bool message_equal(const struct comparison *c, uint64_t id)
     SAME("message topic", 0, id, got.message.topic_id, message->topic_id);
     SAME("message received", 0, id, got.message.received_ms, message->received_ms);
     SAME("message schedule", 0, id, got.message.schedule_ms, message->schedule_ms);
+    SAME("message cancelled", 0, id, got.message.cancelled, message->cancelled);
     SAME("message position", 0, id, got.position, message->position);
     for (uint32_t p = 1; p <= c->naive->publisher_count; p++)
         wanted += c->naive->publishers[p].exists &&

@@ -6,7 +6,7 @@
 
 /* ---- Lists ---- */
 
-static enum delivery_state state_of(const struct naive_cell *cell)
+static enum delivery_state state_of(const struct naive_cell *cell, enum naive_status shown)
 {
     static const enum delivery_state states[NAIVE_STATUSES] = {
         [NAIVE_UNSEEN] = DELIVERY_PENDING,      [NAIVE_OPEN] = DELIVERY_PENDING,
@@ -15,8 +15,7 @@ static enum delivery_state state_of(const struct naive_cell *cell)
         [NAIVE_FILTERED] = DELIVERY_FILTERED,   [NAIVE_PARKED] = DELIVERY_PENDING,
         [NAIVE_DISCARDED] = DELIVERY_DISCARDED,
     };
-    return cell->status == NAIVE_OPEN && cell->attempts > 1 ? DELIVERY_RETRYING
-                                                            : states[cell->status];
+    return cell->status == NAIVE_OPEN && cell->attempts > 1 ? DELIVERY_RETRYING : states[shown];
 }
 
 static bool is_in(const struct message_query *query, enum delivery_state state)
@@ -54,7 +53,8 @@ static uint64_t delivery_asked(const struct naive *naive, const struct message_q
         return !processed && !failure_filter_is_set(query->failure) &&
                is_in(query, DELIVERY_SCHEDULED);
     const struct naive_cell *cell = &publisher->cells[message->position];
-    if (!naive_wants(naive, id, message->position) || !is_in(query, state_of(cell)) ||
+    if (!naive_wants(naive, id, message->position) ||
+        !is_in(query, state_of(cell, naive_shown(naive, id, message->position))) ||
         !failed_so(query, cell))
         return 0;
     if (!processed)
@@ -201,7 +201,7 @@ enum explain_reason naive_explain(const struct naive *naive, uint64_t id, uint32
         return REASON_SCHEDULED;
     if (message->position < publisher->start)
         return REASON_BEFORE_FROM_NOW;
-    switch (publisher->cells[message->position].status) {
+    switch (naive_shown(naive, publisher_id, message->position)) {
     case NAIVE_DEAD:
         return REASON_DEAD;
     case NAIVE_AMBIGUOUS:

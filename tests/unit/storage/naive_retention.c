@@ -31,7 +31,7 @@ static bool is_done(const struct naive *naive, const struct naive_cell *cell, ui
 static bool nobody_needs(const struct naive *naive, uint64_t position, uint64_t cutoff_ms)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
-        if (is_for(naive, id, position) &&
+        if (is_for(naive, id, position) && !naive_is_unwanted(naive, id, position) &&
             !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms))
             return false;
     return true;
@@ -45,11 +45,37 @@ static bool somebody_has(const struct naive *naive, uint64_t position, enum naiv
     return false;
 }
 
+/* Returns the set of the publishers that may not need all that they have yet to examine. */
+static uint64_t choosy_ones(const struct naive *naive, uint32_t topic_id)
+{
+    uint64_t set = 0;
+    for (uint32_t id = 1; naive->has_level_6 && id <= naive->publisher_count; id++) {
+        const struct naive_publisher *publisher = &naive->publishers[id];
+        bool choosy = publisher->filter != NULL;
+        for (uint64_t p = publisher->next; !choosy && p <= naive->sequence; p++)
+            choosy = is_kept(naive, topic_id, p) && is_for(naive, id, p) &&
+                     publisher->cells[p].status == NAIVE_DISCARDED;
+        set |= (uint64_t)choosy << id;
+    }
+    return set;
+}
+
+/* Returns whether the publisher has yet to examine a message before this position. */
+static bool is_behind(const struct naive *naive, uint32_t id, uint32_t topic_id, uint64_t position)
+{
+    for (uint64_t p = naive->publishers[id].next; p < position && p <= naive->sequence; p++)
+        if (is_kept(naive, topic_id, p) && is_for(naive, id, p))
+            return true;
+    return false;
+}
+
 /* Returns whether a publisher has yet to examine it, and retention cannot do that for it. */
-static bool awaits_turn(const struct naive *naive, uint64_t position, uint64_t cutoff_ms)
+static bool awaits_turn(const struct naive *naive, uint64_t choosy, uint64_t position,
+                        uint64_t cutoff_ms)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
         if (is_for(naive, id, position) && position >= naive->publishers[id].next &&
+            (choosy >> id & 1) == 0 &&
             (!naive->has_level_5 || naive->twist == TWIST_DISCARDED_AWAITS_TURN ||
              !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms)))
             return true;
@@ -57,12 +83,12 @@ static bool awaits_turn(const struct naive *naive, uint64_t position, uint64_t c
 }
 
 /* The same for those before it, which retention cannot examine if it does not begin there. */
-static bool is_behind_others(const struct naive *naive, uint32_t topic_id, uint64_t position)
+static bool is_behind_others(const struct naive *naive, uint64_t choosy, uint32_t topic_id,
+                             uint64_t position)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
-        for (uint64_t p = naive->publishers[id].next; p < position && p <= naive->sequence; p++)
-            if (is_kept(naive, topic_id, p) && is_for(naive, id, p))
-                return true;
+        if ((choosy >> id & 1) == 0 && is_behind(naive, id, topic_id, position))
+            return true;
     return false;
 }
 
@@ -76,8 +102,25 @@ bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_m
     const struct naive_message *message = &naive->messages[id];
     return message->position != 0 && is_old(message, cutoff_ms) &&
            nobody_needs(naive, message->position, cutoff_ms) &&
-           !awaits_turn(naive, message->position, cutoff_ms) &&
-           !is_behind_others(naive, message->topic_id, message->position);
+           !awaits_turn(naive, 0, message->position, cutoff_ms) &&
+           !is_behind_others(naive, 0, message->topic_id, message->position);
+}
+
+void naive_remove(struct naive *naive, uint64_t position)
+{
+    struct naive_message *message = &naive->messages[naive->at[position]];
+    for (uint32_t id = 1; id <= naive->publisher_count; id++) {
+        struct naive_publisher *publisher = &naive->publishers[id];
+        if (!is_for(naive, id, position))
+            continue;
+        if (naive_is_unwanted(naive, id, position))
+            publisher->cells[position].status = NAIVE_FILTERED;
+        if (position >= publisher->next && position > publisher->removed_upto)
+            publisher->removed_upto = position;
+    }
+    message->gone = true;
+    if (naive->twist != TWIST_BYTES_STAY)
+        naive->topics[message->topic_id].bytes -= message->size;
 }
 
 /* ---- One step ---- */
@@ -88,6 +131,7 @@ struct step {
     uint32_t skipped_max;
     uint64_t freed;
     uint32_t skipped;
+    bool waits[NAIVE_PUBLISHERS + 1]; /* The step does not move their `next` any further. */
     struct command_result result;
 };
 
@@ -95,19 +139,20 @@ static void look_at(struct naive *naive, struct step *step, uint64_t position, u
 {
     struct naive_message *message = &naive->messages[naive->at[position]];
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
-        if (is_for(naive, id, position) && position >= naive->publishers[id].next)
+        if (is_for(naive, id, position) && position >= naive->publishers[id].next &&
+            is_done(naive, &naive->publishers[id].cells[position], cutoff_ms) && !step->waits[id])
             naive->publishers[id].next = position + 1;
+        else if (position >= naive->publishers[id].next)
+            step->waits[id] = true;
     if (!nobody_needs(naive, position, cutoff_ms) ||
         (step->command->mode == EXPIRE_DISCARDED &&
          !somebody_has(naive, position, NAIVE_DISCARDED))) {
         step->skipped++;
         return;
     }
-    message->gone = true;
+    naive_remove(naive, position);
     step->result.count++;
     step->freed += message->size;
-    if (naive->twist != TWIST_BYTES_STAY)
-        naive->topics[message->topic_id].bytes -= message->size;
 }
 
 static void run(struct naive *naive, struct step *step, uint64_t from)
@@ -118,8 +163,11 @@ static void run(struct naive *naive, struct step *step, uint64_t from)
                  naive->topics[expire->topic_id].when_full == WHEN_FULL_DROP_OLDEST;
     uint32_t each = 1 + publishers_of(naive, expire->topic_id);
     uint32_t looked = 0;
+    uint64_t choosy = choosy_ones(naive, expire->topic_id);
     step->result.position = 0;
-    if (is_behind_others(naive, expire->topic_id, from))
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        step->waits[id] = is_behind(naive, id, expire->topic_id, from);
+    if (is_behind_others(naive, choosy, expire->topic_id, from))
         return;
     for (uint64_t p = from; p <= naive->sequence && p <= expire->upto; p++) {
         if (!is_kept(naive, expire->topic_id, p))
@@ -134,7 +182,8 @@ static void run(struct naive *naive, struct step *step, uint64_t from)
         looked++;
         if (drops && naive->twist != TWIST_NOTHING_DROPPED)
             step->result.dropped += naive_drop(naive, p);
-        if (!is_old(&naive->messages[naive->at[p]], cutoff_ms) || awaits_turn(naive, p, cutoff_ms))
+        if (!is_old(&naive->messages[naive->at[p]], cutoff_ms) ||
+            awaits_turn(naive, choosy, p, cutoff_ms))
             return;
         look_at(naive, step, p, cutoff_ms);
     }

@@ -129,6 +129,8 @@ struct command_result naive_messages(struct naive *naive, const struct message *
             .schedule_ms = messages[i].schedule_ms,
             .key = key_hash(messages[i].key),
             .size = message_encoded_size(&messages[i]),
+            .attributes = arena_copy(&naive->texts, messages[i].attributes),
+            .payload = arena_copy(&naive->texts, messages[i].payload),
         };
         naive->topics[message->topic_id].bytes += message->size;
         if (message->schedule_ms <= naive->clock_ms || naive->twist == TWIST_SCHEDULED_AT_ONCE) {

@@ -94,6 +94,10 @@ static void random_options(struct trial *trial, struct publisher_options *option
     options->guarantee = below(trial, 3) == 0 ? AT_MOST_ONCE : AT_LEAST_ONCE;
     options->ordering = (enum ordering)below(trial, 3);
     options->on_poison = (enum poison)below(trial, 2);
+    if (trial->naive->has_level_5 && below(trial, 4) != 0)
+        options->filter =
+            slice_text(below(trial, 2) == 0 ? "{\"attributes\":{\"k\":\"v\"}}"
+                                            : "{\"attributes\":{\"k\":{\"not\":\"v\"}}}");
 }
 
 static void do_publisher(struct trial *trial)
@@ -237,6 +241,8 @@ void trial_do_messages(struct trial *trial)
                          below(trial, below(trial, 20) == 0 ? sizeof trial->response : 300))};
         if (below(trial, 3) != 0)
             messages[i].key = fixture_key_text((int)below(trial, FIXTURE_KEYS));
+        if (trial->naive->has_level_5 && below(trial, 2) == 0)
+            messages[i].attributes = slice_of("\1\0\1\0kv", 6);
         message_encode(&trial->entry, &messages[i]);
     }
     command_end(&trial->entry, begun);
@@ -307,7 +313,7 @@ static bool draft_add(struct trial *trial, struct draft *draft, uint64_t p)
         grant->discarded_count == LIST_MAX)
         return false;
     grant->examined++;
-    if (publisher->cells[p].status == NAIVE_DISCARDED) {
+    if (naive_shown(naive, id, p) == NAIVE_DISCARDED) {
         draft->discarded[grant->discarded_count++] = p;
     } else if (keyed &&
                (has(draft->parked_keys, grant->parked_count, key) || naive_held(naive, id, key) ||
@@ -358,7 +364,7 @@ static void do_grant(struct trial *trial)
         uint64_t upto = grant->from + below(trial, 60);
         grant->upto = grant->from - 1;
         for (uint64_t p = grant->from; p <= upto && p <= last; p++) {
-            if (naive_wants(naive, grant->publisher_id, p) && !draft_add(trial, &draft, p))
+            if (naive_has(naive, grant->publisher_id, p) && !draft_add(trial, &draft, p))
                 break;
             grant->upto = p;
         }
@@ -446,6 +452,28 @@ static uint64_t one_scheduled(struct trial *trial)
     return 1;
 }
 
+static uint64_t one_cancelled(struct trial *trial)
+{
+    uint64_t id = below(trial, (uint32_t)trial->naive->sequence + 1);
+    while (id > 1 && !trial->naive->messages[id].cancelled)
+        id--;
+    return id;
+}
+
+/* Cancels or erases this message, and some of its neighbours. */
+static void do_records(struct trial *trial, bool erases, uint64_t id)
+{
+    struct naive *naive = trial->naive;
+    const uint64_t ids[] = {id, id + below(trial, 4), one_scheduled(trial)};
+    const struct command_records records = {
+        .topic_id = naive->messages[id].topic_id, .count = 1 + below(trial, 3), .ids = ids};
+    if (naive->sequence + records.count > NAIVE_MESSAGES)
+        return;
+    command_records_encode(&trial->entry, erases ? COMMAND_ERASE : COMMAND_CANCEL, trial->now_ms,
+                           &records);
+    expect(trial, erases ? naive_erase(naive, &records) : naive_cancel(naive, &records));
+}
+
 static void do_decision(struct trial *trial)
 {
     bool discard = below(trial, 2) == 0;
@@ -462,6 +490,12 @@ static void do_decision(struct trial *trial)
         decision = (struct command_decision){.message_id = one_scheduled(trial)};
     if (trial->naive->sequence == NAIVE_MESSAGES)
         return;
+    if (trial->naive->has_level_6 && below(trial, 5) == 0)
+        decision.message_id = one_cancelled(trial);
+    if (trial->naive->has_level_6 && below(trial, 3) == 0) {
+        do_records(trial, discard, discard ? decision.message_id : one_scheduled(trial));
+        return;
+    }
     command_decision_encode(&trial->entry, discard ? COMMAND_DISCARD : COMMAND_RETRY, trial->now_ms,
                             &decision);
     expect(trial, naive_decision(trial->naive, discard, &decision));

@@ -26,6 +26,7 @@ struct trial {
     bool any_result[OPS_MAX]; /* Not modelled: any answer will do. */
     uint32_t expected_count;
     uint64_t now_ms;
+    uint32_t level; /* If set, it has this feature level, 5 or more, from its start to its end. */
     char response[5000];
 };
 

@@ -9,15 +9,18 @@
 /* Half of a trial, more or less, is that of an older version. */
 static void maybe_raise_level(struct trial *trial)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
+    const struct command_level level = {.level =
+                                            trial->level != 0 ? trial->level : FEATURE_LEVEL_KNOWN,
+                                        .version = slice_text("0")};
     const struct naive *naive = trial->naive;
-    bool needed =
-        (naive->twist == TWIST_KEY_OUTLIVES_TOPIC || naive->twist >= TWIST_DISCARDED_AWAITS_TURN) &&
-        naive->topic_count > 0 && !naive->has_level_4;
+    bool needed = (trial->level != 0 || naive->twist == TWIST_KEY_OUTLIVES_TOPIC ||
+                   naive->twist >= TWIST_DISCARDED_AWAITS_TURN) &&
+                  naive->topic_count > 0 && !naive->has_level_4;
     if (trial_below(trial, 1000) != 0 && !needed)
         return;
     trial->naive->has_level_4 = true;
     trial->naive->has_level_5 = true;
+    trial->naive->has_level_6 = level.level >= 6;
     command_level_encode(&trial->entry, trial->now_ms, &level);
     trial->any_result[trial->expected_count++] = true;
 }

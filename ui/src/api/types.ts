@@ -96,7 +96,11 @@ export interface paths {
         get: operations["getMessage"];
         put?: never;
         post?: never;
-        delete?: never;
+        /**
+         * Erase a message
+         * @description Payload, key, attributes and kept answers are never again served, sent or backed up. Undelivered deliveries count as discarded. It needs feature level 6.
+         */
+        delete: operations["eraseMessage"];
         options?: never;
         head?: never;
         patch?: never;
@@ -188,7 +192,7 @@ export interface paths {
         put?: never;
         /**
          * Discard deliveries
-         * @description Without a publisher it also cancels a scheduled message: the message is discarded for all publishers, and its schedule_at becomes the time of the cancellation.
+         * @description Without a publisher it also cancels a scheduled message: the message is discarded for all publishers, also for later ones, and its schedule_at becomes the time of the cancellation.
          */
         post: operations["discardMessage"];
         delete?: never;
@@ -235,6 +239,52 @@ export interface paths {
         head?: never;
         /** Change a topic */
         patch: operations["changeTopic"];
+        trace?: never;
+    };
+    "/api/topics/{name}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel a key's scheduled messages
+         * @description No publisher gets them, not even a later one, unless a retry names them. A token of role publish may do this if it has may_cancel. It needs feature level 6.
+         */
+        post: operations["cancelMessages"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/topics/{name}/erase": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Erase all messages of a key
+         * @description Payload, key, attributes and kept answers are never again served, sent or backed up. Undelivered deliveries count as discarded. It needs feature level 6.
+         */
+        post: operations["eraseMessages"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
         trace?: never;
     };
     "/api/topics/{name}/compare": {
@@ -1657,6 +1707,8 @@ export interface components {
             replicated_to: number[] | null;
             /** Format: date-time */
             schedule_at: string | null;
+            /** @description It was scheduled, and was cancelled at schedule_at. */
+            cancelled?: boolean;
             /**
              * @description State of its least advanced delivery; stored: it has no deliveries.
              * @enum {unknown}
@@ -1683,6 +1735,8 @@ export interface components {
             received_at: string;
             /** Format: date-time */
             schedule_at: string | null;
+            /** @description It was scheduled, and was cancelled at schedule_at. */
+            cancelled?: boolean;
             /**
              * @description State of its least advanced delivery; stored: it has no deliveries.
              * @enum {unknown}
@@ -1795,6 +1849,16 @@ export interface components {
             /** @description Default: all publishers of the message. */
             publisher?: number | null;
         };
+        KeySelection: {
+            key: string;
+            /** @description true: only count, change nothing. */
+            dry_run?: boolean | null;
+        };
+        MessageCount: {
+            messages: number;
+            /** @description false: there may be more. Repeat the request, unless it is a dry run. */
+            complete: boolean;
+        };
         ReplayStart: {
             /**
              * @description send (default): settled messages are sent again. discard: messages that are not delivered are discarded without being sent.
@@ -1816,6 +1880,8 @@ export interface components {
             /** @description The payload contains this text. */
             q?: string | null;
             filter?: components["schemas"]["Filter"] | null;
+            /** @description true: what the publisher's present filter excludes is left out although `state` names filtered, as it is in all other replays. It needs feature level 6. */
+            apply_filter?: boolean | null;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
         };
@@ -1825,6 +1891,8 @@ export interface components {
             role: "publish" | "subscribe" | "read" | "operate" | "admin";
             /** @description null: all topics. The role subscribe needs some. */
             topics?: components["schemas"]["TopicName"][] | null;
+            /** @description true: a token of role publish may cancel scheduled messages by their key. It needs feature level 6. */
+            may_cancel?: boolean | null;
             /** @description From this time on the token gets 401, and it is removed. Default: never. It needs feature level 5, as does the role subscribe. */
             expires_at?: string | null;
         };
@@ -1856,6 +1924,8 @@ export interface components {
             role: "publish" | "subscribe" | "read" | "operate" | "admin";
             /** @description null: all topics. */
             topics: components["schemas"]["TopicName"][] | null;
+            /** @description With the role publish it may cancel scheduled messages. */
+            may_cancel?: boolean;
             /**
              * Format: date-time
              * @description null: never.
@@ -1870,6 +1940,8 @@ export interface components {
             role: "publish" | "subscribe" | "read" | "operate" | "admin";
             /** @description null: all topics. */
             topics: components["schemas"]["TopicName"][] | null;
+            /** @description With the role publish it may cancel scheduled messages. */
+            may_cancel?: boolean;
             /**
              * Format: date-time
              * @description null: never.
@@ -1915,6 +1987,8 @@ export interface components {
             status: number | null;
             key: string | null;
             q: string | null;
+            /** @description The publisher's filter holds although `state` names filtered. */
+            apply_filter?: boolean;
             filter: components["schemas"]["Filter"] | null;
         };
         Replay: {
@@ -1931,6 +2005,8 @@ export interface components {
             request: components["schemas"]["ReplayRequest"];
             /** @description Number of matching messages; null: not all messages were examined yet. */
             matched: number | null;
+            /** @description Only in the answer that starts it: so many of its messages are excluded by the publisher's present filter, as far as they were counted within a second. */
+            outside_filter?: number;
             /** @description Number of matching messages that are settled. */
             done: number;
             /** @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version. */
@@ -1959,6 +2035,8 @@ export interface components {
         };
         ReplayTried: {
             matched: number;
+            /** @description Those of them that the publisher's present filter excludes. */
+            outside_filter?: number;
             /** @description false: not all messages were examined. */
             complete: boolean;
             /** @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches. */
@@ -2686,6 +2764,49 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    eraseMessage: {
+        parameters: {
+            query?: {
+                /**
+                 * @description true: only count, change nothing.
+                 * @example true
+                 */
+                dry_run?: boolean;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description The message's id or public id.
+                 * @example 1
+                 */
+                id: number | components["schemas"]["PublicId"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Their number. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["MessageCount"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
     explainMessage: {
         parameters: {
             query: {
@@ -3060,6 +3181,98 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             412: components["responses"]["Changed"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    cancelMessages: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "key": "customer-7",
+                 *       "dry_run": true
+                 *     }
+                 */
+                "application/json": components["schemas"]["KeySelection"];
+            };
+        };
+        responses: {
+            /** @description Their number. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["MessageCount"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    eraseMessages: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "key": "customer-7",
+                 *       "dry_run": true
+                 *     }
+                 */
+                "application/json": components["schemas"]["KeySelection"];
+            };
+        };
+        responses: {
+            /** @description Their number. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["MessageCount"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];

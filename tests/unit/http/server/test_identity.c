@@ -91,6 +91,8 @@ static const char *who_may(const struct route *route)
         {NULL, "/api/audit", "OA"},
         {NULL, "/api/backup", "A"},
         {NULL, "/api/cluster/members", "A"},
+        {"DELETE", "/api/messages/{", "A"},
+        {"POST", "/api/topics/{name}/erase", "A"},
         {"POST", "/api/messages/{", "OA"},
         {"POST", "/api/messages", "POA"},
         {"POST", "/api/topics/{name}/link", "POA"},

@@ -66,7 +66,7 @@ static void test_allow(void **state)
         {"PATCH", "/api/messages", "POST, GET, HEAD"},
         {"GET", "/api/bulk_messages", "POST"},
         {"GET", "/api/messages/batch", "POST"},
-        {"POST", "/api/messages/42", "GET, HEAD"},
+        {"POST", "/api/messages/42", "GET, HEAD, DELETE"},
         {"OPTIONS", "/api/publishers/1", "GET, HEAD, PATCH, DELETE"},
         {"post", "/api/bulk_messages", "POST"},
     };

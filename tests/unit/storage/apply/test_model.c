@@ -34,14 +34,14 @@ static void expect_nothing_left(struct trial *trial)
 
 /* ---- Tests ---- */
 
-static void test_store_equals_naive_model(void **state)
+static void compare(uint32_t level, uint32_t steps)
 {
     uint64_t seed = random_seed(20240607);
     struct trial *trial = memory_new(sizeof *trial);
     char words[200];
-    (void)state;
     trial_open(trial, seed, TWIST_NONE);
-    for (uint32_t i = 1; i <= STEPS; i++) {
+    trial->level = level;
+    for (uint32_t i = 1; i <= steps; i++) {
         bool deep = i % DEEP_EVERY == 0;
         if (!trial_step(trial, deep, words, sizeof words))
             fail_msg("step %u: %s", i, words);
@@ -58,10 +58,31 @@ static void test_store_equals_naive_model(void **state)
     free(trial);
 }
 
+static void test_store_equals_naive_model(void **state)
+{
+    (void)state;
+    compare(0, STEPS);
+}
+
+static void test_the_newest_level(void **state)
+{
+    (void)state;
+    compare(FEATURE_LEVEL_KNOWN, STEPS * 2 / 3);
+}
+
+/* Members of 0.4.0 may apply the same entries. */
+static void test_level_5_stays_as_it_was(void **state)
+{
+    (void)state;
+    compare(5, STEPS / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_store_equals_naive_model),
+        cmocka_unit_test(test_the_newest_level),
+        cmocka_unit_test(test_level_5_stays_as_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,245 @@
+/* Cancels or erases the messages that a request selects.
+ *
+ * A request goes through a plan: for each kind of record it reads a page and proposes a command for
+ * it, until none is left. So neither a view nor a log entry is long. Nothing remembers a request that
+ * breaks off; repeating it does the rest. */
+#include "service_internal.h"
+
+#include "base/bounds.h"
+#include "base/clock.h"
+#include "base/memory.h"
+#include "storage/model/feature_level.h"
+
+#include <stdlib.h>
+
+enum {
+    /* A request that has found messages is answered after this time, because the client waits. */
+    WORK_MS = 3000,
+    /* The deliveries that one command settles, unless one message has more. */
+    DELIVERIES_MAX = 4096,
+};
+
+/* The traces come before the messages, because an id tells topic and key only while its message is
+ * there. Circuits come again, because a message may have opened one meanwhile. */
+static const enum record_kind plan[] = {RECORDS_REPLAYS,  RECORDS_AUDIT,    RECORDS_CIRCUITS,
+                                        RECORDS_MESSAGES, RECORDS_CIRCUITS, RECORDS_RUNS};
+enum { PLAN_STEPS = sizeof plan / sizeof *plan };
+
+struct work {
+    struct service *service;
+    uint64_t ticket;
+    enum command_type type;
+    struct backend_selection selection;
+    struct author author;
+    struct arena texts;
+    uint32_t topic_id;  /* 0: not known. */
+    unsigned step;      /* In the plan. */
+    struct traces page; /* Also of messages. */
+    uint64_t audit_id;
+    uint64_t count;
+    uint64_t deadline_ms;
+};
+
+static void finish(struct work *work, int code, const char *detail)
+{
+    struct backend_result result = {.ticket = work->ticket, .code = code, .detail = detail};
+    /* These would say that nothing was changed. */
+    if ((code == ERR_UNAVAILABLE || code == ERR_BUSY) && work->count > 0 &&
+        !work->selection.dry_run) {
+        result.code = ERR_UNKNOWN_OUTCOME;
+        result.detail = "The request was interrupted after some of its messages: repeat it.";
+    }
+    result.messages.matched = work->count;
+    result.messages.incomplete = work->step < PLAN_STEPS;
+    service_answer(work->service, &result);
+    arena_close(&work->texts);
+    free(work);
+}
+
+/* ---- Reading a page ---- */
+
+static int locate(struct work *work, struct view *view, struct arena *arena, struct error *error)
+{
+    struct message_view message;
+    int rc = query_message(view, work->selection.id, arena, &message, error);
+    if (rc == 0) {
+        work->topic_id = message.message.topic_id;
+        work->selection.key = arena_copy(&work->texts, message.message.key);
+    }
+    return rc;
+}
+
+/* Erasing begins with the newest, so that it frees no message that waits behind its key. */
+static int find_messages(struct work *work, struct view *view, const struct topic *topic,
+                         struct arena *arena, struct error *error)
+{
+    uint32_t limit = 1 + DELIVERIES_MAX / (topic->publishers + 1);
+    struct message_page found;
+    const struct message_query query = {
+        .topic_id = topic->id,
+        .key = work->selection.key,
+        .states = work->type == COMMAND_CANCEL ? 1u << DELIVERY_SCHEDULED : 0,
+        .oldest_first = work->type == COMMAND_CANCEL,
+        .cursor.id = work->page.from,
+        .limit = limit < RECORDS_MAX ? limit : RECORDS_MAX,
+        .deliveries_max = 1,
+        .looks_max = BOUND_READ_RECORDS,
+    };
+    int rc = query_messages(view, work->service->parts.index, &query, arena, &found, error);
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i < found.count; i++)
+        work->page.ids[work->page.count++] = found.messages[i].message.id;
+    work->page.from = found.next.id;
+    return 0;
+}
+
+static int run_page(struct service_read *read, struct view *view, struct error *error)
+{
+    struct work *work = read->data;
+    struct arena *arena = &read->job.arena;
+    struct topic *topic = arena_take(arena, sizeof *topic);
+    int rc = work->topic_id == 0 && work->selection.id != 0 ? locate(work, view, arena, error) : 0;
+    if (rc == 0)
+        rc = query_topic(view, work->topic_id, arena, topic, error);
+    if (rc != 0)
+        return rc;
+    struct traces *page = &work->page;
+    *page = (struct traces){
+        .topic = topic, .key = work->selection.key, .kind = plan[work->step], .from = page->from};
+    if (page->kind != RECORDS_MESSAGES)
+        return page->key.length > 0 || page->kind == RECORDS_CIRCUITS
+                   ? query_traces(view, page, error)
+                   : 0;
+    if (work->selection.id == 0)
+        return find_messages(work, view, topic, arena, error);
+    page->ids[page->count++] = work->selection.id;
+    return 0;
+}
+
+/* ---- Steps ---- */
+
+static bool is_needed(const struct work *work, enum record_kind kind)
+{
+    if (work->type == COMMAND_CANCEL || work->selection.dry_run)
+        return kind == RECORDS_MESSAGES;
+    return kind != RECORDS_RUNS || work->selection.id == 0;
+}
+
+static bool on_page(struct service_read *read);
+
+/* Reads the next page, as of this log entry at least, or answers. */
+static void go_on(struct work *work, uint64_t index)
+{
+    while (work->step < PLAN_STEPS && !is_needed(work, plan[work->step]))
+        work->step++;
+    if (work->step == PLAN_STEPS || (plan[work->step] == RECORDS_MESSAGES && work->count > 0 &&
+                                     clock_ms() > work->deadline_ms)) {
+        finish(work, 0, NULL);
+        return;
+    }
+    struct service_read *read = service_read_new(work->service, work->ticket, run_page);
+    read->pool = work->service->parts.searches;
+    read->data = work;
+    read->then = on_page;
+    if (read->job.waiter.index < index)
+        read->job.waiter.index = index;
+    service_read_submit(read, BACKEND_LINEARIZABLE);
+}
+
+static void on_applied(void *context, uint64_t token, int code, uint64_t index,
+                       const struct command_result *result)
+{
+    struct work *work = context;
+    (void)token;
+    if (code != 0 || result->code != 0) {
+        finish(work, code != 0 ? code : result->code, NULL);
+        return;
+    }
+    work->count += result->count;
+    work->audit_id = result->id;
+    go_on(work, index);
+}
+
+static void propose(struct work *work)
+{
+    struct proposer *proposer = work->service->parts.proposer;
+    const struct command_records records = {.topic_id = work->topic_id,
+                                            .kind = work->page.kind,
+                                            .audit_id = work->audit_id,
+                                            .count = work->page.count,
+                                            .ids = work->page.ids};
+    int rc = service_change_check(work->service);
+    if (rc != 0) {
+        finish(work, rc, NULL);
+        return;
+    }
+    command_records_encode(proposer_begin(proposer), work->type, clock_wall_ms(), &records);
+    if (!work->selection.unaudited)
+        proposer_sign(proposer, &work->author);
+    proposer_end(proposer, on_applied, work, 0);
+}
+
+static bool on_page(struct service_read *read)
+{
+    struct work *work = read->data;
+    const struct traces *page = &work->page;
+    int code = read->result.code;
+    read->data = NULL;
+    if (code != 0) {
+        finish(work, code, code == ERR_NOT_FOUND ? NULL : read->result.detail);
+        return true;
+    }
+    /* Answers may quote messages that retention has removed, so erasing none drops them too. */
+    bool erases_none = work->type == COMMAND_ERASE && page->kind == RECORDS_MESSAGES &&
+                       page->from == 0 && work->count == 0;
+    work->step += page->from == 0;
+    if (!work->selection.dry_run && (page->count > 0 || erases_none)) {
+        propose(work);
+        return true;
+    }
+    work->count += page->count;
+    go_on(work, 0);
+    return true;
+}
+
+/* ---- Requests ---- */
+
+static void begin(struct service *service, uint64_t ticket, enum command_type type,
+                  const struct backend_selection *selection)
+{
+    const struct topic *topic =
+        selection->id != 0 ? NULL : catalog_topic_named(service->parts.catalog, selection->topic);
+    struct work *work = memory_new(sizeof *work);
+    *work = (struct work){.service = service,
+                          .ticket = ticket,
+                          .type = type,
+                          .selection = *selection,
+                          .topic_id = topic == NULL ? 0 : topic->id,
+                          .deadline_ms = clock_ms() + WORK_MS};
+    work->selection.key = arena_copy(&work->texts, selection->key);
+    work->author = service_author_keep(service, &work->texts);
+    go_on(work, 0);
+}
+
+void service_messages_cancel(void *context, uint64_t ticket,
+                             const struct backend_selection *selection)
+{
+    struct service *service = context;
+    if (catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_CANCEL)
+        service_refuse(service, ticket, service_level_code(service), NULL,
+                       FEATURE_LEVEL_NEEDED("Cancelling by key", 6, "0.5.0"));
+    else
+        begin(service, ticket, COMMAND_CANCEL, selection);
+}
+
+void service_messages_erase(void *context, uint64_t ticket,
+                            const struct backend_selection *selection)
+{
+    struct service *service = context;
+    if (catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_ERASE)
+        service_refuse(service, ticket, service_level_code(service), NULL,
+                       FEATURE_LEVEL_NEEDED("Erasing", 6, "0.5.0"));
+    else
+        begin(service, ticket, COMMAND_ERASE, selection);
+}

@@ -1,0 +1,161 @@
+/* `postoffice message cancel` and `erase` act on the messages of a key, or on one by its id. */
+#include "src/cli/client/client.h"
+#include "src/cli/client/outcome.h"
+#include "src/cli/client/path.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct count {
+    long long messages;
+    bool complete;
+};
+
+/* Sends one request, and adds its messages. `action` ends the path of a topic. */
+static bool ask(const struct invocation *invocation, struct client *client, const char *action,
+                bool dry_run, struct count *count)
+{
+    const char *id = argument_at(invocation, 0);
+    struct encoder path = {0};
+    json_t *body = flag_body(invocation);
+    if (id != NULL) {
+        path_add(&path, "/api/messages/", id, dry_run ? "?dry_run=true" : NULL);
+    } else {
+        path_add(&path, "/api/topics/", flag_text(invocation, "topic"), action);
+        json_object_set_new(body, "dry_run", json_boolean(dry_run));
+    }
+    char *text = json_tree_text(body);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = id != NULL ? "DELETE" : "POST",
+                                                     .path = encoder_text(&path),
+                                                     .body = slice_text(id != NULL ? "" : text)});
+    const json_t *data = json_object_get(answer.json, "data");
+    count->messages += json_count_of(data, "messages");
+    count->complete = !json_is_false(json_object_get(data, "complete"));
+    if (answer.status != 200)
+        client_report(client, invocation, &answer);
+    free(text);
+    json_decref(body);
+    encoder_close(&path);
+    return answer.status == 200;
+}
+
+/* Repeats the request until it is complete, and prints the sum. */
+static int carry_out(const struct invocation *invocation, struct client *client, const char *action,
+                     const char *done)
+{
+    bool dry_run = flag_given(invocation, "dry-run");
+    struct count count = {0};
+    do {
+        if (!ask(invocation, client, action, dry_run, &count))
+            return STATUS_FAILED;
+    } while (!count.complete && !dry_run);
+    bool one = count.messages == 1;
+    const char *verb = one ? "is" : "are";
+    if (flag_given(invocation, "json"))
+        printf("{\"data\":{\"messages\":%lld,\"complete\":%s}}\n", count.messages,
+               count.complete ? "true" : "false");
+    else
+        printf("%s%lld message%s %s %s\n", count.complete ? "" : "at least ", count.messages,
+               one ? "" : "s", dry_run ? "would be" : verb, done);
+    return STATUS_DONE;
+}
+
+static void require(const struct invocation *invocation, const char *name)
+{
+    const char *text = flag_text(invocation, name);
+    if (text == NULL || text[0] == '\0')
+        usage_error(invocation, "--%s is %s", name, text == NULL ? "missing" : "empty");
+}
+
+static const struct flag selection_flags[] = {
+    {.name = "topic",
+     .letter = 't',
+     .kind = FLAG_TEXT,
+     .value = "NAME",
+     .help = "the topic of the messages"},
+    {.name = "key",
+     .letter = 'k',
+     .kind = FLAG_TEXT,
+     .value = "KEY",
+     .place = PLACE_BODY,
+     .help = "their key"},
+    {.name = "dry-run", .kind = FLAG_SWITCH, .help = "count them, and change nothing"},
+    {.name = NULL},
+};
+
+/* ---- cancel ---- */
+
+static int cancel(struct invocation *invocation)
+{
+    require(invocation, "topic");
+    require(invocation, "key");
+    struct client *client = client_new(invocation);
+    int status = carry_out(invocation, client, "/cancel", "cancelled");
+    client_free(client);
+    return status;
+}
+
+const struct subcommand command_message_cancel = {
+    .name = "cancel",
+    .summary = "cancel the scheduled messages of a key",
+    .detail = "No publisher gets them, not even a later one, unless `message retry' names them. "
+              "`message discard' cancels one by its id.",
+    .flags = selection_flags,
+    .example = "postoffice message cancel --topic orders --key customer-7",
+    .uses_api = true,
+    .run = cancel,
+};
+
+/* ---- erase ---- */
+
+static bool confirm(const struct invocation *invocation, struct client *client)
+{
+    struct count count = {0};
+    if (flag_given(invocation, "force") || flag_given(invocation, "dry-run") ||
+        !outcome_is_interactive())
+        return true;
+    if (!ask(invocation, client, "/erase", true, &count))
+        return false;
+    if (outcome_confirm("Erase %s%lld message%s? This cannot be undone.",
+                        count.complete ? "" : "at least ", count.messages,
+                        count.messages == 1 ? "" : "s"))
+        return true;
+    fputs("nothing was erased\n", stderr);
+    return false;
+}
+
+static int erase(struct invocation *invocation)
+{
+    bool by_key = flag_given(invocation, "topic") || flag_given(invocation, "key");
+    if (by_key == (argument_at(invocation, 0) != NULL))
+        usage_error(invocation, "give either ID, or --topic and --key");
+    if (by_key) {
+        require(invocation, "topic");
+        require(invocation, "key");
+    }
+    struct client *client = client_new(invocation);
+    int status = confirm(invocation, client) ? carry_out(invocation, client, "/erase", "erased")
+                                             : STATUS_FAILED;
+    client_free(client);
+    return status;
+}
+
+static const struct flag erase_flags[] = {
+    {.include = selection_flags},
+    {.name = "force", .kind = FLAG_SWITCH, .help = "do not ask first"},
+    {.name = NULL},
+};
+
+const struct subcommand command_message_erase = {
+    .name = "erase",
+    .summary = "erase one message, or all messages of a key, for good",
+    .detail = "They are never again shown, sent or backed up. Their bytes may stay in a member's "
+              "files until `postoffice compact'. On a terminal you are asked first.",
+    .arguments = "[ID]",
+    .flags = erase_flags,
+    .example = "postoffice message erase --topic orders --key customer-7 --dry-run\n"
+               "postoffice message erase 42",
+    .uses_api = true,
+    .run = erase,
+};

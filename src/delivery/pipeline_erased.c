@@ -1,0 +1,53 @@
+/* Open messages that were erased. The store has settled them, so their slots end without an outcome.
+ * A request that has gone out is waited for, so that the next message of its key does not overtake
+ * it. */
+#include "pipeline_internal.h"
+
+#include "storage/model/attempt.h"
+
+/* The circuit is logged again, because a command with the answer may be in flight. */
+static void forget_answer(struct pipeline *pipeline)
+{
+    pipeline->throttle.changed |=
+        attempt_forget_answer(&pipeline->controller.breaker.circuit.error);
+}
+
+bool pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
+                     uint64_t now_ms)
+{
+    bool sending = false;
+    for (uint32_t at = 0; at < pipeline->slots.capacity; at++) {
+        struct slot *slot = &pipeline->slots.array[at];
+        for (uint32_t i = 0; slot->shared != NULL && i < count; i++) {
+            if (slot->shared->message.id != ids[i])
+                continue;
+            slot->erased = true;
+            pipeline->has_erased = true;
+            sending |= slot->state == SLOT_SENDING;
+        }
+    }
+    pipeline->options_version += sending;
+    pending_invalidate(&pipeline->reload.open);
+    forget_answer(pipeline);
+    pipeline_decided(pipeline, now_ms);
+    return sending;
+}
+
+void erased_release(struct pipeline *pipeline, uint64_t now_ms)
+{
+    pipeline->has_erased = false;
+    for (uint32_t at = 0; at < pipeline->slots.capacity; at++) {
+        struct slot *slot = &pipeline->slots.array[at];
+        if (slot->state == SLOT_FREE || !slot->erased)
+            continue;
+        if (slot->state != SLOT_READY && slot->state != SLOT_ANSWERED) {
+            pipeline->has_erased = true;
+            continue;
+        }
+        if (slot->ordered)
+            order_ended(&pipeline->order, slot->key);
+        sequence_settled(pipeline, slot, now_ms);
+        slots_release(&pipeline->slots, slot);
+        forget_answer(pipeline);
+    }
+}

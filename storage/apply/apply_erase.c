@@ -1,0 +1,188 @@
+/* Applies ERASE: removes messages whatever their state, and what other records say of them. */
+#include "storage/apply/apply.h"
+
+#include "storage/model/audit.h"
+#include "storage/tables/expiry.h"
+#include "storage/tables/failure.h"
+#include "storage/tables/position.h"
+
+/* ---- Messages ---- */
+
+/* An open delivery is not waited for, because its target may hang. Its outcome will be ignored. */
+static int discard_everywhere(struct store *store, const struct topic_state *topic,
+                              const struct expired *message, struct error *error)
+{
+    struct publisher_state *publisher;
+    int rc = 0;
+    for (uint32_t id = 0;
+         rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
+        struct open_position *open = progress_find_open(&publisher->progress, message->position);
+        if (open != NULL)
+            rc = delivery_withdraw(store, publisher, open, error);
+        if (rc == 0 && message->position >= publisher->progress.start)
+            rc = delivery_discard(store, publisher, message->position, message->key, &(bool){false},
+                                  error);
+    }
+    return rc;
+}
+
+static int remove_scheduled(struct store *store, struct topic_state *topic, uint64_t due_ms,
+                            uint64_t id, struct error *error)
+{
+    uint64_t bytes = 0;
+    int rc = schedule_remove(store, topic, due_ms, id, error);
+    if (rc == 0)
+        rc = messages_remove(store, &id, 1, &bytes, error);
+    topic->row.bytes -= bytes < topic->row.bytes ? bytes : topic->row.bytes;
+    return rc;
+}
+
+static int remove_message(struct store *store, struct topic_state *topic, uint64_t id,
+                          struct command_result *result, struct error *error)
+{
+    struct message_place place;
+    int rc = message_place(&store->transaction, id, &place, error);
+    if (rc != 0 || place.topic_id != topic->id)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    result->count++;
+    if (place.position == 0)
+        return remove_scheduled(store, topic, place.schedule_ms, id, error);
+    const struct expired message = {
+        .position = place.position, .id = id, .key = place.key, .cancelled = place.cancelled};
+    rc = discard_everywhere(store, topic, &message, error);
+    return rc == 0 ? topic_remove(store, topic, &message, 1, result, error) : rc;
+}
+
+/* These answers do not say which message they belong to, so all are dropped. */
+static int forget_answers(struct store *store, const struct topic_state *topic, struct error *error)
+{
+    struct publisher_state *publisher;
+    int rc = 0;
+    for (uint32_t id = 0;
+         rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
+        if (attempt_forget_answer(&publisher->progress.last_error))
+            machine_touch_publisher(store, publisher);
+        if (attempt_forget_answer(&publisher->progress.circuit.error))
+            machine_touch_publisher(store, publisher);
+        rc = failures_forget_answers(&store->transaction, machine_scratch(store), id, error);
+    }
+    return rc;
+}
+
+static int remove_messages(struct store *store, struct topic_state *topic,
+                           const struct command_records *records, struct command_result *result,
+                           struct error *error)
+{
+    int rc = machine_write_messages(store, error);
+    for (uint32_t i = 0; rc == 0 && i < records->count; i++)
+        rc = remove_message(store, topic, records->ids[i], result, error);
+    return rc == 0 ? forget_answers(store, topic, error) : rc;
+}
+
+/* ---- Other records ---- */
+
+/* Appends the row without what is erased. Returns false if it stays as it is. */
+typedef bool redact_function(struct slice content, struct encoder *out);
+
+static void encode_masked(struct replay *replay, struct encoder *out)
+{
+    if (replay->request.key.length > 0)
+        replay->request.key = slice_text(SECRET_MASK);
+    if (replay->request.text.length > 0)
+        replay->request.text = slice_text(SECRET_MASK);
+    replay->filter.length = 0;
+    replay_row_encode(out, replay);
+}
+
+/* One that is selecting would go on with other messages. */
+static bool redact_replay(struct slice content, struct encoder *out)
+{
+    struct replay replay;
+    if (replay_row_decode(0, content, &replay) != 0 || replay_is_selecting(&replay))
+        return false;
+    encode_masked(&replay, out);
+    return true;
+}
+
+static struct slice redact_snapshot(struct slice snapshot, struct encoder *memory)
+{
+    struct replay replay;
+    if (replay_row_decode(0, snapshot, &replay) == 0)
+        encode_masked(&replay, memory);
+    return encoder_slice(memory);
+}
+
+static bool redact_audit(struct slice content, struct encoder *out)
+{
+    struct audit_row row;
+    struct encoder before = {0};
+    struct encoder after = {0};
+    if (audit_row_decode(content, &row) != 0 || audit_kind_of(row.action) != AUDIT_OF_REPLAY)
+        return false;
+    row.before = redact_snapshot(row.before, &before);
+    row.after = redact_snapshot(row.after, &after);
+    audit_row_encode(out, &row);
+    encoder_close(&before);
+    encoder_close(&after);
+    return true;
+}
+
+static bool redact_circuit(struct slice content, struct encoder *out)
+{
+    struct history_row row;
+    if (history_row_decode(content, &row) != 0)
+        return false;
+    row.detail.length = 0;
+    history_row_encode(out, &row);
+    return true;
+}
+
+static int redact(struct store *store, enum database database, struct key key,
+                  redact_function *function, struct error *error)
+{
+    struct slice content;
+    int rc = record_get(&store->transaction, database, key_slice(&key), &content, error);
+    if (rc == 0 && function(content, machine_scratch(store)))
+        return record_put(&store->transaction, database, key_slice(&key),
+                          encoder_slice(&store->scratch), error);
+    return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
+}
+
+static int rewrite(struct store *store, enum record_kind kind, uint64_t id, struct error *error)
+{
+    switch (kind) {
+    case RECORDS_REPLAYS:
+        return redact(store, DATABASE_REPLAY, key_of_u32((uint32_t)id), redact_replay, error);
+    case RECORDS_AUDIT:
+        return redact(store, DATABASE_AUDIT, key_of_u64(id), redact_audit, error);
+    case RECORDS_CIRCUITS:
+        return redact(store, DATABASE_HISTORY_CIRCUIT, key_of_u64(id), redact_circuit, error);
+    case RECORDS_MESSAGES:
+    case RECORDS_RUNS:
+        break;
+    }
+    return body_compact(&store->transaction, machine_scratch(store), id, error);
+}
+
+/* ---- The command ---- */
+
+int apply_erase(struct store *store, const struct command *command, struct command_result *result,
+                struct error *error)
+{
+    struct command_records records;
+    int rc = command_records_decode(command->body, &store->arena, &records);
+    if (rc != 0)
+        return command_error(error, rc, "erase");
+    struct topic_state *topic = machine_topic(store, records.topic_id);
+    if (topic == NULL) {
+        result->code = ERR_NOT_FOUND;
+        return 0;
+    }
+    result->topic_id = topic->id;
+    result->id = records.audit_id;
+    if (records.kind == RECORDS_MESSAGES)
+        rc = remove_messages(store, topic, &records, result, error);
+    for (uint32_t i = 0; rc == 0 && i < records.count; i++)
+        rc = rewrite(store, records.kind, records.ids[i], error);
+    return rc;
+}

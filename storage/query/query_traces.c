@@ -1,0 +1,125 @@
+/* Finds what other records say of messages that are erased. */
+#include "storage/query/query.h"
+
+#include "base/json_write.h"
+#include "storage/query/view.h"
+
+struct walk {
+    struct view *view;
+    const struct traces *traces;
+    struct body_reader bodies;
+    struct encoder quoted; /* The key as a filter has it. */
+    uint32_t looks;
+};
+
+/* Only the whole key counts: a short one is part of many texts. The topic of a deleted publisher is
+ * not known any more. */
+static bool names_key(struct walk *walk, const struct replay *replay)
+{
+    const struct traces *traces = walk->traces;
+    struct arena scratch = {0};
+    struct publisher publisher;
+    if (!slice_equal(replay->request.key, traces->key) &&
+        !slice_equal(replay->request.text, traces->key) &&
+        (replay->filter.length == 0 || memmem(replay->filter.data, replay->filter.length,
+                                              walk->quoted.data, walk->quoted.length) == NULL))
+        return false;
+    bool names =
+        view_publisher(walk->view, replay->publisher_id, &scratch, &publisher, NULL) != 0 ||
+        publisher.topic_id == traces->topic->id;
+    arena_close(&scratch);
+    return names;
+}
+
+/* Each of the following returns 0 for a trace, and ERR_NOT_FOUND for another record. */
+static int check_replay(struct walk *walk, uint32_t id, struct slice content, struct error *error)
+{
+    struct replay replay;
+    if (replay_row_decode(id, content, &replay) != 0 || !names_key(walk, &replay))
+        return ERR_NOT_FOUND;
+    if (!replay_is_selecting(&replay))
+        return 0;
+    return error_set(
+        error, ERR_CONFLICT,
+        "Replay %u is still selecting messages by this key: wait for it, or cancel it.", id);
+}
+
+static int check_audit(struct walk *walk, struct slice content)
+{
+    struct audit_row row;
+    struct replay replay;
+    bool found = audit_row_decode(content, &row) == 0 &&
+                 audit_kind_of(row.action) == AUDIT_OF_REPLAY &&
+                 replay_row_decode(0, row.after, &replay) == 0 && names_key(walk, &replay);
+    return found ? 0 : ERR_NOT_FOUND;
+}
+
+static int check_circuit(const struct walk *walk, struct slice content)
+{
+    struct history_row row;
+    bool found = history_row_decode(content, &row) == 0 && row.status != 0 &&
+                 row.detail.length > 0 && slice_equal(row.topic, walk->traces->topic->options.name);
+    return found ? 0 : ERR_NOT_FOUND;
+}
+
+static int check_run(struct walk *walk, uint64_t id, struct error *error)
+{
+    int rc = body_run_at(&walk->bodies, id, error);
+    if (rc != 0)
+        return rc == ERR_END ? ERR_NOT_FOUND : rc;
+    walk->looks += walk->bodies.run.count;
+    return body_run_hides_key(&walk->bodies, walk->traces->key) ? 0 : ERR_NOT_FOUND;
+}
+
+static int check(struct walk *walk, uint64_t id, struct slice content, struct error *error)
+{
+    walk->looks++;
+    switch (walk->traces->kind) {
+    case RECORDS_REPLAYS:
+        return check_replay(walk, (uint32_t)id, content, error);
+    case RECORDS_AUDIT:
+        return check_audit(walk, content);
+    case RECORDS_CIRCUITS:
+        return check_circuit(walk, content);
+    case RECORDS_MESSAGES:
+    case RECORDS_RUNS:
+        break;
+    }
+    return check_run(walk, id, error);
+}
+
+int query_traces(struct view *view, struct traces *traces, struct error *error)
+{
+    static const enum database databases[] = {[RECORDS_REPLAYS] = DATABASE_REPLAY,
+                                              [RECORDS_AUDIT] = DATABASE_AUDIT,
+                                              [RECORDS_CIRCUITS] = DATABASE_HISTORY_CIRCUIT,
+                                              [RECORDS_RUNS] = DATABASE_GONE};
+    struct walk walk = {.view = view, .traces = traces};
+    struct cursor cursor = {0};
+    bool narrow = traces->kind == RECORDS_REPLAYS;
+    struct key from = narrow ? key_of_u32((uint32_t)traces->from) : key_of_u64(traces->from);
+    struct json_writer json = json_writer_of(&walk.quoted);
+    json_write_text(&json, traces->key);
+    traces->count = 0;
+    traces->from = 0;
+    int rc = body_reader_open(&view->transaction, &walk.bodies, error);
+    if (rc == 0)
+        rc = cursor_open_at(&view->transaction, databases[traces->kind], key_slice(&from), &cursor,
+                            error);
+    while (rc == 0 && cursor.key.length == from.length) {
+        uint64_t id = narrow ? get_key_u32(cursor.key.data) : get_key_u64(cursor.key.data);
+        if (traces->count == RECORDS_MAX || walk.looks >= BOUND_READ_RECORDS) {
+            traces->from = id;
+            break;
+        }
+        rc = check(&walk, id, cursor.content, error);
+        if (rc == 0)
+            traces->ids[traces->count++] = id;
+        if (rc == 0 || rc == ERR_NOT_FOUND)
+            rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    body_reader_close(&walk.bodies);
+    encoder_close(&walk.quoted);
+    return rc == ERR_END ? 0 : rc;
+}
