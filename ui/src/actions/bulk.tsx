@@ -211,6 +211,7 @@ export function Bulk(props: {
     const body: Query & Record<string, unknown> = {
         ...(selection as Query),
         ...(discards ? { action: 'discard' } : {}),
+        ...(!discards && selection.state?.includes('filtered') === true ? { apply_filter: true } : {}),
         // Messages that arrive after the count are left alone.
         ...(tried?.last_id == null ? {} : { to: tried.last_id }),
     }
@@ -300,6 +301,7 @@ export function Bulk(props: {
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
                             If you stop it, queued messages are still sent.
+                            {publisher.filter === null ? '' : ' What the publisher’s filter excludes now is left out.'}
                         </p>
                     )}
                     {!grown ? null : (

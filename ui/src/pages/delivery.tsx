@@ -31,10 +31,11 @@ async function decide(message: Message, delivery: Delivery, action: string): Pro
 
 /** Sends a delivered message once more: a replay of this one alone. */
 async function replay(message: Message, delivery: Delivery): Promise<void> {
-    await ask<Replay>(`api/publishers/${delivery.publisher}/replay`, {
-        method: 'POST',
-        body: { from: message.id, to: message.id },
-    })
+    const path = `api/publishers/${delivery.publisher}/replay`
+    const body = { from: message.id, to: message.id, state: delivery.state }
+    const tried = await ask<{ matched: number }>(path, { method: 'POST', body: { ...body, dry_run: true } })
+    if (tried.matched === 0) throw new Error('Not sent: the publisher’s filter excludes it now, or its state has changed.')
+    await ask<Replay>(path, { method: 'POST', body })
     refreshAll('api/messages')
 }
 
@@ -42,6 +43,7 @@ function Decisions(props: { message: Message; delivery: Delivery }) {
     const { message, delivery } = props
     const [shown, setShown] = useState(false)
     if (!mayManage(delivery)) return null
+    const waits = open.has(delivery.state) && delivery.state !== 'scheduled'
     const button = (words: string, action: string) => (
         <ActionButton kind="plain" action={() => decide(message, delivery, action)}>
             {words}
@@ -66,7 +68,7 @@ function Decisions(props: { message: Message; delivery: Delivery }) {
                     }}
                 />
             ) : null}
-            {open.has(delivery.state) && delivery.state !== 'scheduled' ? button('Try now', 'retry') : null}
+            {waits ? button('Try now', 'retry') : null}
             {decided.has(delivery.state) ? button('Send again', 'retry') : null}
             {delivery.state === 'delivered' || delivery.state === 'filtered' ? (
                 <ActionButton kind="plain" action={() => replay(message, delivery)}>
@@ -75,7 +77,7 @@ function Decisions(props: { message: Message; delivery: Delivery }) {
             ) : null}
             {delivery.state === 'ambiguous'
                 ? button('It has arrived', 'discard')
-                : delivery.state === 'dead' || open.has(delivery.state)
+                : delivery.state === 'dead' || waits
                   ? button('Discard', 'discard')
                   : null}
         </span>

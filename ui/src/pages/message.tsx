@@ -1,17 +1,19 @@
 /* One message: its way, and for each publisher why it is where it is. */
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { queryText } from '../api/request.ts'
+import { Erase } from '../actions/erase.tsx'
+import { ask, queryText } from '../api/request.ts'
 import type { Message } from '../api/schema.ts'
-import { Copy } from '../parts/action.tsx'
+import { ActionButton, Copy } from '../parts/action.tsx'
 import { Payload } from '../parts/json.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { Age, Time } from '../parts/time.tsx'
+import { now } from '../state/clock.ts'
 import { lastFound } from '../state/found.ts'
 import { isForPage } from '../state/keys.ts'
 import { useCluster } from '../state/overall.ts'
-import { useResource } from '../state/resource.ts'
+import { refreshAll, useResource } from '../state/resource.ts'
 import { go, wholeAddress } from '../state/route.ts'
-import { may, session } from '../state/session.ts'
+import { may, mayManage, session } from '../state/session.ts'
 import { curl } from '../words/command.ts'
 import { member } from '../words/json.ts'
 import { bytes, count, counted } from '../words/number.ts'
@@ -86,7 +88,7 @@ function Facts(props: { message: Message }) {
             )}
             {message.schedule_at === null ? null : (
                 <>
-                    <dt>Scheduled</dt>
+                    <dt>{message.cancelled === true ? 'Cancelled' : 'Scheduled'}</dt>
                     <dd>
                         <Time at={message.schedule_at} />
                     </dd>
@@ -235,11 +237,31 @@ function Neighbours(props: { id: number }) {
     )
 }
 
+/** A scheduled message is cancelled as a whole. Without publishers, only its time tells that it waits. */
+function Cancel(props: { message: Message }) {
+    const { message } = props
+    const waits =
+        message.state === 'scheduled' ||
+        (message.state === 'stored' && Date.parse(message.schedule_at ?? '') > now.value.getTime())
+    if (!waits || !message.deliveries.every(mayManage)) return null
+    return (
+        <ActionButton
+            action={async () => {
+                await ask(`api/messages/${message.id}/discard`, { method: 'POST', body: {} })
+                refreshAll('api/messages')
+            }}
+        >
+            Cancel message
+        </ActionButton>
+    )
+}
+
 export function MessagePage(props: { id: string }) {
     const found = useResource<Message>(`api/messages/${props.id}`, {}, { poll: true })
     const text = found.data.value === undefined ? '' : found.text
     const payload = useMemo(() => member(member(text, 'data') ?? '', 'payload') ?? 'null', [text])
     const [copying, setCopying] = useState(false)
+    const [erasing, setErasing] = useState(false)
     return (
         <Loaded
             of={found}
@@ -248,7 +270,7 @@ export function MessagePage(props: { id: string }) {
                 <>
                     <h1 tabIndex={-1}>There is no message {props.id}</h1>
                     <p>
-                        It may be too old: settled messages are kept for some time only.{' '}
+                        It may be erased, or too old: settled messages are kept for some time only.{' '}
                         <a href={`messages${queryText({ q: props.id })}`}>
                             Look for {props.id} in payloads
                         </a>
@@ -267,18 +289,22 @@ export function MessagePage(props: { id: string }) {
                             <Neighbours id={message.id} />
                         </p>
                         <h1 tabIndex={-1}>Message {count(message.id)}</h1>
-                        {may('operate') ? (
+                        {may('subscribe') ? (
                             <div class="actions">
-                                <button
-                                    type="button"
-                                    onClick={() => {
-                                        setCopying(true)
-                                    }}
-                                >
-                                    Publish a copy…
-                                </button>
+                                <Cancel message={message} />
+                                {may('operate') ? (
+                                    <button type="button" onClick={() => setCopying(true)}>
+                                        Publish a copy…
+                                    </button>
+                                ) : null}
+                                {may('admin') ? (
+                                    <button type="button" class="grave" onClick={() => setErasing(true)}>
+                                        Erase…
+                                    </button>
+                                ) : null}
                             </div>
                         ) : null}
+                        {erasing ? <Erase message={message} onClose={() => setErasing(false)} /> : null}
                         {copying ? (
                             <PublishDialog
                                 copy={{ message, payload }}

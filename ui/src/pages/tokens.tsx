@@ -67,6 +67,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
     const [role, setRole] = useState<Token['role']>(session.value?.needed === true ? 'publish' : 'admin')
     const [topics, setTopics] = useState('')
     const [hours, setHours] = useState(0)
+    const [mayCancel, setMayCancel] = useState(false)
     return (
         <ActionDialog
             title="New token"
@@ -78,6 +79,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                     name,
                     role,
                     ...(names.length === 0 ? {} : { topics: names }),
+                    ...(role === 'publish' && mayCancel ? { may_cancel: true } : {}),
                     ...(hours === 0
                         ? {}
                         : { expires_at: new Date(now.value.getTime() + hours * 3_600_000).toISOString() }),
@@ -112,6 +114,15 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                             </label>
                         ))}
                     </fieldset>
+                    {role !== 'publish' ? null : (
+                        <fieldset>
+                            <legend>Further rights</legend>
+                            <label>
+                                <input type="checkbox" checked={mayCancel} onChange={() => setMayCancel(!mayCancel)} />{' '}
+                                may cancel scheduled messages by their key
+                            </label>
+                        </fieldset>
+                    )}
                     <TextField
                         label="Topics"
                         hint={`Only these, with blanks between them.${role === 'subscribe' ? '' : ' Empty: all.'}`}
@@ -219,7 +230,10 @@ export function Tokens() {
                                                 <bdi>{token.name}</bdi>
                                             </b>
                                         </td>
-                                        <td data-name="Role">{token.role}</td>
+                                        <td data-name="Role">
+                                            {token.role}
+                                            {token.may_cancel === true ? ', may cancel' : ''}
+                                        </td>
                                         <td data-name="Topics">
                                             <bdi>{token.topics?.join(', ') ?? 'all'}</bdi>
                                         </td>

@@ -91,7 +91,9 @@ export function explained(
         case 'dead':
             return `Given up after ${counted(details.attempts, 'attempt')}: ${said}. It is kept until somebody decides.`
         case 'discarded':
-            return 'Somebody discarded it.'
+            return message.cancelled === true && delivery.attempts === 0
+                ? 'Somebody cancelled it before its time.'
+                : 'Somebody discarded it.'
         case 'ambiguous':
             return `It went out, and nobody knows whether it arrived. Ask ${target} for ${message.public_id}.`
         case 'before_from_now':

@@ -31,6 +31,7 @@ export function selectionOf(pairs: Iterable<[string, string]>): Selection | stri
         else if (name.startsWith('attr.')) attributes.set(name.slice(5), value)
         else if (name.startsWith('field.')) payload.set(name.slice(6), [value, ...asJson(value)])
     }
+    if (states.includes('scheduled')) return 'Scheduled messages are cancelled by ticking and discarding them.'
     if (states.length > 0) selection.state = states
     const filter = {
         ...(attributes.size > 0 ? { attributes: Object.fromEntries(attributes) } : {}),

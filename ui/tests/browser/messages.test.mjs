@@ -267,3 +267,51 @@ test('long numbers stay in filters and in what matches a search', async (t) => {
     await press(page, 'Send again…')
     await page.getByRole('dialog', { name: /^Send 1 message again/ }).waitFor()
 })
+
+test('a scheduled message is cancelled on its page, also without publishers', async (t) => {
+    const { cluster } = await line('reminders')
+    await cluster.api('POST', '/api/topics', { name: 'unheard' })
+    for (const topic of ['reminders', 'unheard']) {
+        const { id } = await cluster.api('POST', '/api/messages', { topic, payload: 1, schedule_at: '2099-01-01' })
+        const page = await visit(t, `messages/${id}`, { as: 'operate' })
+        await press(page, 'Cancel message')
+        await says(page, /Cancelled/)
+        assert.equal(await page.getByRole('button', { name: /^(Erase|Cancel)/ }).count(), 0)
+    }
+})
+
+test('an admin erases one message, and then all of its key', async (t) => {
+    const { cluster } = await line('people')
+    const ids = []
+    for (const key of ['ada', 'ada', 'ada', 'bob']) {
+        ids.push((await cluster.api('POST', '/api/messages', { topic: 'people', key, payload: 1 })).id)
+    }
+    for (const [id, choice, left] of [
+        [ids[0], 'Only this one', 3],
+        [ids[1], 'key ada: 2 messages', 1],
+    ]) {
+        const page = await visit(t, `messages/${id}`, { expected: [/404/] })
+        await press(page, 'Erase…')
+        await page.getByLabel(choice).check()
+        await page.getByRole('dialog').getByRole('textbox').fill('erase')
+        await page.getByRole('dialog').getByRole('button', { name: 'Erase' }).click()
+        await says(page, 'Messages kept')
+        assert.equal((await cluster.api('GET', '/api/topics/people')).messages, left)
+    }
+})
+
+test('a replay of what was filtered out keeps to the present filter', async (t) => {
+    const { cluster, publisher, got } = await line('tenants', { filter: { attributes: { tenant: 'a' } } })
+    const path = `/api/publishers/${publisher.id}`
+    for (const tenant of ['b', 'c']) {
+        await cluster.api('POST', '/api/messages', { topic: 'tenants', payload: tenant, attributes: { tenant } })
+    }
+    await until('both are filtered', async () => (await cluster.api('GET', path)).filtered === 2)
+    await cluster.api('PATCH', path, { filter: { attributes: { tenant: ['a', 'b'] } } })
+    const page = await visit(t, `publishers/${publisher.id}/replay`)
+    await page.getByLabel('filtered out').check()
+    await press(page, 'Count them…')
+    await press(page, 'Send 1 again')
+    await says(page, '1 of 1')
+    assert.deepEqual(got(), ['"b"'])
+})

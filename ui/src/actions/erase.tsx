@@ -1,0 +1,66 @@
+/* Erases a message, or all of its key: counted before, and for good. */
+import { useEffect, useState } from 'preact/hooks'
+import { ask } from '../api/request.ts'
+import type { Message, MessageCount } from '../api/schema.ts'
+import { ActionDialog } from '../parts/action-dialog.tsx'
+import { Trouble, useAction } from '../parts/action.tsx'
+import { refreshAll } from '../state/resource.ts'
+import { go } from '../state/route.ts'
+import { counted } from '../words/number.ts'
+import { topicPage } from '../words/target.ts'
+
+function byKey(message: Message, dryRun: boolean): Promise<MessageCount> {
+    return ask(`api/topics/${encodeURIComponent(message.topic)}/erase`, {
+        method: 'POST',
+        body: { key: message.key, dry_run: dryRun },
+    })
+}
+
+export function Erase(props: { message: Message; onClose: () => void }) {
+    const { message } = props
+    const [all, setAll] = useState(false)
+    const [found, setFound] = useState<MessageCount | undefined>()
+    const { problem, run } = useAction()
+    useEffect(() => {
+        if (message.key !== null) void run(() => byKey(message, true).then(setFound))
+    }, [])
+    const many = found === undefined ? '' : `${found.complete ? '' : 'at least '}${counted(found.messages, 'message')}`
+    const erase = async (): Promise<void> => {
+        if (!all) await ask(`api/messages/${message.id}`, { method: 'DELETE' })
+        for (let more = all; more; ) more = !(await byKey(message, false)).complete
+        go(topicPage(message.topic), { replace: true })
+        refreshAll('api/topics')
+    }
+    return (
+        <ActionDialog
+            title={`Erase ${all ? many : 'this message'}?`}
+            button="Erase"
+            grave
+            word="erase"
+            action={erase}
+            onClose={props.onClose}
+        >
+            <p>
+                Payload, key, attributes and the targets’ answers are never again shown, sent or backed up. This
+                can’t be undone.
+            </p>
+            {found === undefined ? null : (
+                <fieldset>
+                    <legend>Messages</legend>
+                    <label>
+                        <input type="radio" name="all" checked={!all} onChange={() => setAll(false)} /> Only this one
+                    </label>
+                    <label>
+                        <input type="radio" name="all" checked={all} onChange={() => setAll(true)} /> All of this topic
+                        with the key <bdi>{message.key}</bdi>: {many}
+                    </label>
+                </fieldset>
+            )}
+            <p class="soft">
+                The bytes may stay in each node’s files until <code>postoffice compact</code>. Earlier backups, targets
+                and the other side of a link keep what they have.
+            </p>
+            <Trouble problem={problem} />
+        </ActionDialog>
+    )
+}
