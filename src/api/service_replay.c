@@ -129,21 +129,22 @@ static int locate_edges(struct service_read *read, struct view *view, const stru
     return rc;
 }
 
-/* Ends the range before the publisher's cursor: later messages are delivered anyway, unless they
- * are to be discarded. */
 static int locate(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
     struct pipeline_view pipeline;
     struct topic topic;
+    struct cluster_identity identity;
     read->missing = NULL;
     int rc = query_pipeline(view, work->ask.publisher_id, &read->job.arena, &pipeline, error);
     if (rc == 0)
         rc = query_topic(view, pipeline.publisher.topic_id, &read->job.arena, &topic, error);
     if (rc == 0)
         rc = locate_edges(read, view, &topic, error);
-    if (rc == 0 && work->job.request.action == REPLAY_SEND && work->job.upto >= pipeline.next)
-        work->job.upto = pipeline.next - 1;
+    if (rc == 0)
+        rc = query_identity(view, &identity, error);
+    if (rc == 0)
+        replay_cut_at_cursor(&work->job, pipeline.next, pipeline.ahead, identity.level);
     work->located = rc == 0;
     work->has_filter = rc == 0 && pipeline.publisher.options.filter.length > 0;
     work->from = work->job.from;

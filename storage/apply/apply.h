@@ -124,6 +124,9 @@ int delivery_withdraw(struct store *store, struct publisher_state *publisher,
 int replay_settled(struct store *store, const struct delivery_row *row, enum delivery_state state,
                    struct error *error);
 
+/* Retries one delivery, and lifts no cancellation: apply_decision.c. */
+int delivery_retry(struct store *store, struct publisher_state *publisher, uint64_t position,
+                   bool *ret_done, struct error *error);
 /* Discards one delivery, unless it is open or settled already. `key` is the hash of its message's
  * key, and may be 0 while nothing is parked: apply_decision.c. */
 int delivery_discard(struct store *store, struct publisher_state *publisher, uint64_t position,

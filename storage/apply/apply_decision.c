@@ -164,6 +164,16 @@ static int retry(struct store *store, const struct subject *subject, int *ret_co
     return change(store, subject, &row, DELIVERY_RETRYING, row.ordered && holds, error);
 }
 
+int delivery_retry(struct store *store, struct publisher_state *publisher, uint64_t position,
+                   bool *ret_done, struct error *error)
+{
+    struct subject subject = {.publisher = publisher, .position = position};
+    int code;
+    int rc = retry(store, &subject, &code, error);
+    *ret_done = rc == 0 && code == 0;
+    return rc;
+}
+
 /* ---- Discard ---- */
 
 static int discard_new(struct store *store, const struct subject *subject, struct error *error)

@@ -4,7 +4,8 @@
  *                   \--CANCEL--> CANCELLED
  *
  * A replayed delivery loses its old outcome and keeps its attempts. It waits and is counted like
- * any retry until it has a new outcome. */
+ * any retry until it has a new outcome. One that has not had its turn becomes pending, which
+ * is all that the replay does for it. */
 #include "storage/apply/apply.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/log_walk.h"
@@ -96,18 +97,17 @@ static bool wants_any(const struct replay *job)
     return false;
 }
 
-/* Limits the range to the publisher's positions. A replay that sends leaves out those that were not
- * examined yet, because they are sent anyway. */
+/* Limits the range to the publisher's positions. */
 static void cut_range(struct store *store, const struct publisher_state *publisher,
                       struct replay *job)
 {
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
-    uint64_t end = job->request.action == REPLAY_DISCARD ? topic->row.last_position + 1
-                                                         : publisher->progress.next;
     if (job->from < publisher->progress.start)
         job->from = publisher->progress.start;
-    if (job->upto >= end)
-        job->upto = end - 1;
+    replay_cut_at_cursor(job, publisher->progress.next, publisher->progress.ahead, store->level);
+    bool passes_cursor = job->request.action == REPLAY_DISCARD || job->unexamined != 0;
+    if (passes_cursor && job->upto > topic->row.last_position)
+        job->upto = topic->row.last_position;
     job->cursor = job->from;
 }
 
@@ -322,12 +322,17 @@ static int leave_outcome(struct store *store, struct publisher_state *publisher,
 }
 
 static int again(struct store *store, struct publisher_state *publisher, uint64_t position,
-                 uint32_t replay_id, bool *ret_matched, struct error *error)
+                 struct replay *job, bool *ret_matched, struct error *error)
 {
     struct progress *progress = &publisher->progress;
     struct delivery_row row;
     uint64_t *counter;
     *ret_matched = false;
+    if (position >= progress->next && job->unexamined != 0) {
+        int rc = delivery_retry(store, publisher, position, ret_matched, error);
+        job->done += *ret_matched;
+        return rc;
+    }
     if (position < progress->start || position >= progress->next ||
         progress_find_open(progress, position) != NULL)
         return 0;
@@ -342,7 +347,7 @@ static int again(struct store *store, struct publisher_state *publisher, uint64_
     row.key = 0;
     row.budget_from = row.attempts;
     row.holds = 0;
-    row.replay_id = replay_id;
+    row.replay_id = job->id;
     row.replay_counted = false;
     row.since_ms = store->global.clock_ms;
     row.due_ms = store->proposed_ms;
@@ -428,7 +433,7 @@ int apply_replay_step(struct store *store, const struct command *command,
     for (uint32_t i = 0; publisher != NULL && i < step.count; i++) {
         bool matched;
         rc = discards ? discard(store, publisher, &job, step.positions[i], &matched, error)
-                      : again(store, publisher, step.positions[i], job.id, &matched, error);
+                      : again(store, publisher, step.positions[i], &job, &matched, error);
         if (rc != 0)
             return rc;
         result->count += matched;

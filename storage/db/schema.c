@@ -365,6 +365,10 @@ static void replay_row_serialize(struct serializer *s, struct replay *replay)
     serialize_u64(s, &replay->dead);
     serialize_u64(s, &replay->ambiguous);
     serialize_u64(s, &replay->discarded);
+    if (serialize_has_more(s, replay->unexamined != 0)) {
+        serialize_u64(s, &replay->unexamined);
+        serialize_check(s, replay->unexamined != 0);
+    }
 }
 DEFINE_ENCODER(replay_row_encode, struct replay, replay_row_serialize)
 static DEFINE_DECODER(replay_decode, struct replay, replay_row_serialize)

@@ -26,7 +26,7 @@
  *                     payload; links, their marks, and the provenance of a message
  *     6      0.5.0    cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
- *                     that hold for a retry at all publishers
+ *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -74,6 +74,7 @@ enum {
     FEATURE_LEVEL_FILTERS = 6,
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,
+    FEATURE_LEVEL_REPLAY_AHEAD = 6,
     FEATURE_LEVEL_KNOWN = 6, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

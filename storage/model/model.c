@@ -3,6 +3,7 @@
 #include "base/bounds.h"
 #include "base/codec.h"
 #include "base/error.h"
+#include "storage/model/feature_level.h"
 
 #include <assert.h>
 #include <xxhash.h>
@@ -78,6 +79,17 @@ bool replay_wants(const struct replay *replay, enum delivery_state state)
     else if (!replay->detailed && !replay->any_state)
         wanted &= 1u << replay->wanted;
     return (wanted >> state & 1u) != 0;
+}
+
+void replay_cut_at_cursor(struct replay *replay, uint64_t next, uint64_t ahead, uint32_t level)
+{
+    if (replay->request.action != REPLAY_SEND || replay->upto < next)
+        return;
+    if (level >= FEATURE_LEVEL_REPLAY_AHEAD && ahead > 0 && replay->detailed &&
+        replay_wants(replay, DELIVERY_DISCARDED))
+        replay->unexamined = next;
+    else
+        replay->upto = next - 1;
 }
 
 bool replay_passes_filter(const struct replay *replay)

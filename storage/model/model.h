@@ -419,7 +419,13 @@ struct replay {
     uint64_t dead;
     uint64_t ambiguous;
     uint64_t discarded;
+    /* The publisher's cursor at the start, if the replay sends and goes beyond it; else 0. From
+     * there on it takes only discarded messages. */
+    uint64_t unexamined;
 };
+/* Ends a replay that sends before its publisher's cursor `next`, because later messages are sent
+ * anyway. That is not true of the `ahead` ones that were discarded before their turn. */
+void replay_cut_at_cursor(struct replay *replay, uint64_t next, uint64_t ahead, uint32_t level);
 /* Returns whether the replay takes deliveries in this state. */
 bool replay_wants(const struct replay *replay, enum delivery_state state);
 /* Returns whether it sends messages that its publisher's filter excludes: only if it names the state

@@ -104,6 +104,7 @@ int query_replays(struct view *view, bool running, uint32_t after_id, uint32_t l
 struct pipeline_view {
     struct publisher publisher;
     uint64_t next;              /* First position that is not examined. */
+    uint64_t ahead;             /* Discarded messages from there on. */
     uint64_t last_position;     /* The topic's. */
     uint64_t retrying;          /* Number of messages that wait for a retry. */
     uint64_t first_due_ms;      /* First retry; 0: none. */

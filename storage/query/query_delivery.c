@@ -500,6 +500,7 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
         return rc;
     ret->publisher.topic = topic.options.name;
     ret->next = progress.next;
+    ret->ahead = progress.ahead;
     ret->last_position = topic.last_position;
     ret->retrying = progress.retrying;
     ret->ordered_waits = progress.ordered_waits;

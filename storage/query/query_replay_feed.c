@@ -96,6 +96,10 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (rc != 0 || delivery.open || !replay_wants(replay, delivery.state) ||
         !failure_filter_match(replay->request.failure, &delivery))
         return rc;
+    /* What was waiting at the start may have been settled since. */
+    if (replay->unexamined != 0 && pair.position >= replay->unexamined &&
+        delivery.state != DELIVERY_DISCARDED)
+        return 0;
     if (message.cancelled && delivery.state == DELIVERY_DISCARDED)
         return 0;
     bool excluded =

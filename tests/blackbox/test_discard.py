@@ -271,3 +271,18 @@ def test_it_asks_again_if_older_messages_have_come_to_match(node, receiver):
     terminal.type("n")
     assert terminal.end() == 1 and "2 undelivered" in terminal.text()
     assert counts(node, publisher)["dead"] == 2
+
+
+@pytest.mark.parametrize("selection", [{}, {"state": "discarded"}])
+def test_a_replay_takes_what_was_discarded_before_its_turn(node, receiver, selection):
+    node.topic()
+    publisher = node.publisher(receiver.url, active=False, ordering="strict")["id"]
+    ids = [node.publish_keyed(number, key) for number, key in enumerate("abab")]
+    wait_done(node, discard(node, publisher, key="b"))
+    assert discard(node, publisher, action="send", dry_run=True, **selection)["matched"] == 2
+    replay = discard(node, publisher, action="send", **selection)
+    assert wait_done(node, replay)["matched"] == 2
+    assert counts(node, publisher) == {"backlog": 4}
+    assert node.post(f"/api/publishers/{publisher}/resume").status == 200
+    node.wait_backlog(publisher)
+    assert [each.message_id for each in receiver.arrived()] == ids

@@ -106,8 +106,12 @@ void ledger_check_replay_step(struct world *world, const struct command *command
         if (!ledger_has(ledger, replay->publisher_id, p))
             continue;
         struct model_delivery told = ledger_delivery(ledger, replay->publisher_id, p);
-        if (is_certain(replay, told, seen_ms) &&
-            taken != asks_for(ledger, replay, draft->seen, p, told))
+        bool ahead = model_replay_is_ahead(ledger->model, step.replay_id, p);
+        if (ahead && told.state < MODEL_AMBIGUOUS)
+            continue; /* It may have been retried after the leader's read. */
+        bool asked = asks_for(ledger, replay, draft->seen, p, told) &&
+                     (!ahead || told.state == MODEL_DISCARDED);
+        if (is_certain(replay, told, seen_ms) && taken != asked)
             oracle_violate(world, "replay %u %s position %lu (state %d)", step.replay_id,
                            taken ? "is not for, and takes," : "leaves out", (unsigned long)p,
                            told.state);

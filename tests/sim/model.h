@@ -63,5 +63,7 @@ uint64_t model_scheduled(const struct model *model, uint64_t due_by_ms);
 uint32_t model_running_replay(const struct model *model);
 bool model_replay_runs(const struct model *model, uint32_t replay_id);
 uint32_t model_replays(const struct model *model);
+/* Returns whether the message had not had its turn when a replay that sends began. */
+bool model_replay_is_ahead(const struct model *model, uint32_t replay_id, uint64_t position);
 
 #endif

@@ -106,6 +106,12 @@ bool model_replay_runs(const struct model *model, uint32_t replay_id)
            replay_id <= model->naive->replay_count;
 }
 
+bool model_replay_is_ahead(const struct model *model, uint32_t replay_id, uint64_t position)
+{
+    uint64_t unexamined = model->naive->replays[replay_id].unexamined;
+    return unexamined != 0 && position >= unexamined;
+}
+
 uint32_t model_replays(const struct model *model)
 {
     return model->naive->replay_count;

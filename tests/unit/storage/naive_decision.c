@@ -340,6 +340,21 @@ static bool can_be_asked(const struct command_replay_start *start)
            (request->states & (request->action == REPLAY_DISCARD ? discards : sends)) != 0;
 }
 
+/* Returns whether a replay that sends looks for what was discarded before its turn. */
+static bool looks_ahead(const struct naive *naive, const struct naive_publisher *publisher,
+                        const struct command_replay_start *start)
+{
+    uint32_t states = start->request.states;
+    if (!naive->has_level_6 || !start->detailed || start->request.action != REPLAY_SEND ||
+        start->upto < publisher->next || (states != 0 && (states >> DELIVERY_DISCARDED & 1u) == 0))
+        return false;
+    uint64_t last = naive_last_position(naive, publisher->topic_id);
+    for (uint64_t p = publisher->next; p <= last; p++)
+        if (publisher->cells[p].status == NAIVE_DISCARDED && !naive->messages[naive->at[p]].gone)
+            return true;
+    return false;
+}
+
 struct command_result naive_replay_start(struct naive *naive,
                                          const struct command_replay_start *start)
 {
@@ -349,7 +364,8 @@ struct command_result naive_replay_start(struct naive *naive,
         return naive_answer(naive, ERR_NOT_FOUND);
     if (!can_be_asked(start))
         return naive_answer(naive, ERR_INVALID);
-    uint64_t last = start->request.action == REPLAY_DISCARD
+    bool ahead = looks_ahead(naive, publisher, start);
+    uint64_t last = ahead || start->request.action == REPLAY_DISCARD
                         ? naive_last_position(naive, publisher->topic_id)
                         : publisher->next - 1;
     result.id = ++naive->replay_count;
@@ -364,6 +380,7 @@ struct command_result naive_replay_start(struct naive *naive,
         .started_ms = naive->clock_ms,
         .detailed = start->detailed,
         .request = start->request,
+        .unexamined = ahead ? publisher->next : 0,
     };
     job->cursor = job->from;
     end_if_done(naive, job);
@@ -388,9 +405,13 @@ static bool again(struct naive *naive, struct naive_publisher *publisher, uint32
                   uint64_t position, uint32_t replay_id)
 {
     struct naive_cell *cell = &publisher->cells[position];
-    if (!naive_wants(naive, publisher_id, position) || naive->messages[naive->at[position]].gone ||
-        position >= publisher->next)
+    if (!naive_wants(naive, publisher_id, position) || naive->messages[naive->at[position]].gone)
         return false;
+    if (position >= publisher->next) {
+        bool revived = retry(naive, publisher, position) == 0;
+        naive->replays[replay_id].done += revived;
+        return revived;
+    }
     if (cell->status != NAIVE_DELIVERED && cell->status != NAIVE_DEAD &&
         cell->status != NAIVE_AMBIGUOUS && cell->status != NAIVE_DISCARDED &&
         cell->status != NAIVE_FILTERED)
