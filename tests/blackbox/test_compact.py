@@ -1,6 +1,7 @@
 """`postoffice compact` leaves nothing of what was removed, and changes nothing else."""
 
 import itertools
+import json
 import os
 import shutil
 import signal
@@ -8,12 +9,16 @@ import struct
 
 import pytest
 
+from cluster import PATIENT, ClusterWriters
 from node import run_program, wait_until
+from receiver import Reply
 from store_file import damage
 from test_every_step import build_killer, copy
+from test_feature_level import wait_level
 from volume import MIB, Volume
 
 PERSON = "ann@example.com"
+OTHER = "bob@example.com"
 
 
 def compact(node, code=0):
@@ -111,6 +116,64 @@ def test_a_member_that_lags_behind_compacted_ones_catches_up(cluster):
     other.start()
     cluster.wait_agreement()
     assert previews(lagging, "consistency=local") == {'"kept"', '"next"'}
+
+
+def store_two_people(node, rejecting):
+    """Leaves both in messages, answers, the index, replays and the audit log."""
+    node.topic("people", indexed_fields=["/mail"])
+    dead = node.publisher(rejecting.url, "people", dead_statuses=[422])["id"]
+    paused = node.publisher(rejecting.url + "/paused", "people", active=False)["id"]
+    lines = [
+        {"topic": "people", "key": who, "attributes": {"to": who}, "payload": {"mail": who}, **when}
+        for when in ({}, {}, {"schedule_at": "2100-01-01T00:00:00Z"})
+        for who in (PERSON, OTHER)
+    ]
+    headers = {"content-type": "application/x-ndjson", "idempotency-key": "people"}
+    answer = node.post("/api/messages/batch", "\n".join(map(json.dumps, lines)), headers)
+    assert answer.body.count(b"public_id") == len(lines), answer
+    wait_until(lambda: node.publisher_state(dead)["dead"] == 4, "four are dead letters")
+    for who in (PERSON, OTHER):
+        answer = node.post(f"/api/publishers/{paused}/replay", {"action": "discard", "key": who})
+        assert answer.status == 202, answer
+    wait_until(lambda: not node.get("/api/replays?state=running").json()["data"], "replays end")
+
+
+@pytest.mark.long
+def test_an_erased_person_is_in_no_file_of_three_members_compacted_under_load(
+    new_cluster, receiver, new_receiver
+):
+    cluster = new_cluster(*PATIENT)
+    leader = cluster.wait_leader()
+    wait_level(leader)
+    leader.topic()
+    leader.publisher(receiver.url)
+    writers = ClusterWriters(cluster, count=2).start()
+    writers.wait_count(50)
+    store_two_people(leader, new_receiver(lambda request: Reply(422, body=request.body)))
+    others = leader.messages(f"key={OTHER}")
+    wait_until(lambda: all(map(grep, cluster.nodes)), "every member has the person")
+
+    erased = leader.post("/api/topics/people/erase", {"key": PERSON})
+    assert erased.json()["data"] == {"messages": 3, "complete": True}
+    for node in cluster.nodes:
+        wait_until(lambda: not node.messages(f"key={PERSON}&consistency=local"), "it has erased")
+        assert node.stop() == 0
+        compact(node)
+        writers.wait_count(50)
+        node.start()
+    history = writers.stop()
+
+    history.check(receiver, doubts=3, in_flight=16)  # A stall may outlast the time to drain.
+    cluster.wait_agreement()
+    for node in cluster.nodes:
+        stored = {each["id"]: each["preview"] for each in node.messages("consistency=local")}
+        assert history.promised.items() <= stored.items()
+        assert node.messages("topic=people&consistency=local") == others and len(others) == 3
+        assert PERSON.encode() not in node.get("/api/backup").body
+    for node in cluster.nodes:
+        assert node.stop() == 0
+        assert grep(node) == [] and grep(node, OTHER)
+        assert PERSON not in node.log()
 
 
 def test_a_state_that_was_set_aside_stays_and_is_named(node):
