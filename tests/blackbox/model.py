@@ -1,0 +1,255 @@
+"""What the manual promises about one topic. It knows nothing of the program, and does no I/O.
+
+The manual leaves some things open, such as whether a message has had its turn before a circuit
+opened. So a delivery is a set of possible outcomes, and the node must come to rest in one of them.
+Time is counted in days, and passes only when the test says so.
+"""
+
+from dataclasses import dataclass, field, replace
+
+WAITING = "waiting"  # `pending` or `retrying`.
+REMOVABLE = {"delivered", "discarded", "filtered"}
+UNDELIVERED = {WAITING, "dead", "ambiguous"}
+SETTLED = REMOVABLE | {"dead", "ambiguous"}
+
+
+@dataclass(frozen=True)
+class Outcome:
+    state: str = WAITING
+    accepted: int = 0  # How often the target has taken it.
+    had_turn: bool = False  # Certainly. The filter is applied only then.
+    asked: bool = False  # A retry or a replay wants it, so it does not expire.
+    day: int = None  # When it was settled.
+    queued: bool = False  # Cancelled before its publisher came, it is backlog until its turn.
+
+    def becomes(self, state):
+        return Outcome(state, self.accepted + (state == "delivered"), had_turn=True)
+
+    def discarded(self):
+        return Outcome("discarded", self.accepted, had_turn=self.had_turn)
+
+    def again(self):
+        yield Outcome(WAITING, self.accepted, had_turn=True, asked=True)
+        if not self.had_turn:
+            yield Outcome()
+
+
+@dataclass(eq=False)
+class Message:
+    number: int
+    tenant: str
+    key: str
+    bad: bool  # A picky target rejects it.
+    due: int = None  # The day, while it is scheduled.
+    day: int = None  # When it joined the topic.
+    cancelled: bool = False
+    id: int = None
+
+
+@dataclass(eq=False)
+class Publisher:
+    link: bool = False
+    tenants: str = None  # Its filter.
+    paused: bool = False
+    target: str = "up"  # Or "picky" or "down".
+    ordering: str = "none"
+    gives_up: bool = False  # A rejection makes a dead letter.
+    at_most_once: bool = False
+    expires: bool = False  # Overnight.
+    id: int = None
+    deliveries: dict = field(default_factory=dict, repr=False)  # Message: set of outcomes.
+    restored: tuple = field(default=(), repr=False)  # The original cluster may send these.
+
+    def wants(self, message, outcome=Outcome()):
+        return outcome.had_turn or self.tenants is None or message.tenant in self.tenants
+
+    def rejects(self, message):
+        return self.target == "picky" and message.bad
+
+    def lane(self, message):
+        """Messages of one lane arrive in order. None: it has no order."""
+        return {"none": None, "key": message.key, "strict": "all"}[self.ordering]
+
+    def change(self, message, function):
+        """`function` gives the outcomes that can follow from one."""
+        before = self.deliveries[message]
+        self.deliveries[message] = {after for each in before for after in function(each)}
+
+    def states(self, message):
+        return {each.state for each in self.deliveries.get(message, ())}
+
+
+class Topic:
+    def __init__(self):
+        self.today = 0
+        self.retention = None  # In nights.
+        self.when_full = None  # None: it is below its limit.
+        self.messages = []  # Those that are not scheduled are in the topic's order.
+        self.publishers = []
+
+    # ---- What users do ----
+
+    def publish(self, message):
+        self.messages.append(message)
+        if message.due is None:
+            self._join(message, Outcome())
+
+    def _join(self, message, outcome):
+        message.due, message.day = None, self.today
+        self.messages.remove(message)
+        self.messages.append(message)
+        for publisher in self.publishers:
+            publisher.deliveries[message] = {outcome}
+
+    def subscribe(self, publisher, from_now):
+        self.publishers.append(publisher)
+        for message in self.messages:
+            if message.due is None and not from_now:
+                publisher.deliveries[message] = (
+                    {Outcome("discarded", day=message.day), Outcome("discarded", queued=True)}
+                    if message.cancelled
+                    else {Outcome()}
+                )
+
+    def cancel(self, message):
+        message.cancelled = True
+        self._join(message, Outcome("discarded"))
+
+    def discard(self, publisher, message, states=UNDELIVERED):
+        def outcomes(each):
+            if each.state in states:
+                yield each.discarded()
+            # It may be in flight.
+            if each.state not in states or (each.state == WAITING and not publisher.paused):
+                yield each
+
+        publisher.change(message, outcomes)
+
+    def retry(self, publisher, message, named):
+        def outcomes(each):
+            if each.state == "discarded" and not named and not publisher.wants(message):
+                return [each] if each.had_turn else [each, Outcome()]
+            if each.state in ("dead", "ambiguous", "discarded"):
+                return each.again()
+            if each.state == WAITING and each.had_turn:
+                return [each, *each.again()]  # It may be in flight.
+            return [each]
+
+        publisher.change(message, outcomes)
+
+    def replay(self, publisher, messages, states, apply_filter):
+        """Returns the messages that it must match, and those that it may."""
+        least, most = [], []
+        for message in messages:
+            def outcomes(each):
+                unfiltered = "filtered" in states and not apply_filter
+                if (
+                    each.state in (states or SETTLED)
+                    and not (message.cancelled and each.state == "discarded")
+                    and (unfiltered or publisher.wants(message))
+                ):
+                    return list(each.again())
+                return [each]
+
+            matches = [outcomes(each) != [each] for each in publisher.deliveries[message]]
+            if all(matches):
+                least.append(message)
+            if any(matches):
+                most.append(message)
+            publisher.change(message, outcomes)
+        return least, most
+
+    def remove(self, message):
+        self.messages.remove(message)
+        for publisher in self.publishers:
+            publisher.deliveries.pop(message, None)
+
+    # ---- What happens to the node ----
+
+    def pass_night(self):
+        self.today += 1
+        for message in [each for each in self.messages if each.due == self.today]:
+            self._join(message, Outcome())
+
+    def doubt(self, publisher):
+        """Nobody knows whether its waiting messages have arrived."""
+        for message in publisher.deliveries if publisher.at_most_once else ():
+            publisher.change(
+                message,
+                lambda each: [each, each.becomes("ambiguous")] if each.state == WAITING else [each],
+            )
+
+    def restore(self):
+        for publisher in self.publishers:
+            publisher.paused, publisher.restored = True, tuple(self.messages)
+            self.doubt(publisher)
+
+    # ---- What the node does by itself ----
+
+    def deliver(self):
+        for publisher in self.publishers:
+            blocked = set()
+            for message in publisher.deliveries:
+                lane = publisher.lane(message)
+                publisher.change(
+                    message, lambda each: self._turn(publisher, message, each, lane in blocked)
+                )
+                publisher.change(message, self._dated)
+                if lane is not None and WAITING in publisher.states(message):
+                    blocked.add(lane)
+
+    def _dated(self, outcome):
+        is_new = outcome.state in SETTLED and outcome.day is None
+        yield replace(outcome, day=self.today) if is_new else outcome
+
+    def _turn(self, publisher, message, outcome, blocked):
+        if outcome.queued:
+            yield Outcome("discarded")
+            if not publisher.paused and publisher.target == "up":
+                return
+        if outcome.state != WAITING:
+            yield outcome
+            return
+        old = publisher.expires and message.day < self.today
+        if old and not outcome.asked:
+            yield outcome.becomes("dead")
+        if publisher.paused or blocked:
+            yield outcome
+        if not publisher.wants(message, outcome):
+            if not publisher.paused or self._is_unwanted(message.day):
+                yield outcome.becomes("filtered")
+            if publisher.target == "down":
+                yield outcome
+        elif publisher.at_most_once and message in publisher.restored and not outcome.asked:
+            yield outcome.becomes("ambiguous")
+            if publisher.target == "down":
+                yield outcome
+        elif publisher.paused or (old and not outcome.asked):
+            pass
+        elif publisher.target == "down" or (publisher.rejects(message) and not publisher.gives_up):
+            yield from (outcome, replace(outcome, had_turn=True))
+        else:
+            yield outcome.becomes("dead" if publisher.rejects(message) else "delivered")
+
+    def _is_unwanted(self, day):
+        """Retention or the topic's limit wants to remove what dates from this day."""
+        return (
+            (self.retention is not None and self.today - day >= self.retention)
+            or (self.when_full == "forget_settled" and bool(self.publishers))
+            or self.when_full == "drop_oldest"
+        )
+
+    def _releases(self, publisher, message, outcome):
+        if self.when_full == "drop_oldest" or outcome.state == "filtered":
+            return True
+        if outcome.state == WAITING:
+            return not publisher.wants(message, outcome)
+        return outcome.state in REMOVABLE and not outcome.queued and self._is_unwanted(outcome.day)
+
+    def is_removed(self, message, quantifier):
+        """With `any`: it may be removed. With `all`: it must."""
+        return message.due is None and self._is_unwanted(message.day) and all(
+            quantifier(self._releases(publisher, message, each) for each in outcomes)
+            for publisher in self.publishers
+            if (outcomes := publisher.deliveries.get(message))
+        )

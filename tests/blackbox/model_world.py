@@ -1,0 +1,151 @@
+"""The real side of test_model.py: a node whose days pass on request, and targets."""
+
+import collections
+import json
+import shutil
+import subprocess
+import time
+from datetime import datetime, timezone
+
+from node import PATIENCE, environment, wait_until
+from receiver import Receiver, Reply
+from test_clock import REAL_MONOTONIC, library
+
+DAY = 24 * 3600
+
+
+class Site:
+    """A node, and a kept connection to it."""
+
+    def __init__(self, node):
+        self.node = node
+        self.days_ahead = 0
+        self.restored = False
+        self.start()
+
+    def start(self):
+        if self.days_ahead:
+            self.node.prefix = [
+                "env",
+                f"LD_PRELOAD={library()}",
+                f"FAKETIME=+{self.days_ahead}d",
+                *REAL_MONOTONIC,
+            ]
+        self.node.start()
+        wait_until(self._has_all_features, "the node leads, at its own feature level")
+        self.connection = self.node.connect()
+
+    def _has_all_features(self):
+        told = self.node.get("/api/cluster", quiet=True).json()["data"]
+        writes = self.node.get("/readyz/write", quiet=True).status == 200
+        return writes and told["level"] == told["members"][0]["level_known"]
+
+    def stop(self, kill=False):
+        self.connection.close()
+        if kill:
+            self.node.kill()
+        else:
+            assert self.node.stop() == 0
+
+    def offline(self, *arguments, stdin=b""):
+        node = self.node
+        done = subprocess.run(
+            [*node.prefix, node.binary, *arguments, f"--data-dir={node.directory}"],
+            input=stdin,
+            env=environment(node.segment_bytes),
+            capture_output=True,
+            timeout=PATIENCE,
+        )
+        assert done.returncode == 0, done
+
+    def restore(self, backup):
+        shutil.rmtree(self.node.directory)
+        self.offline("restore", "-", stdin=backup)
+        self.restored = True
+
+    def forget_restore(self):
+        """Begins anew, because a restored log has a large segment, which makes each start slow."""
+        if self.restored:
+            self.stop()
+            self.offline("check")
+            shutil.rmtree(self.node.directory)
+            self.restored = False
+            self.start()
+
+    def time(self, days_from_now):
+        seconds = time.time() + (self.days_ahead + days_from_now) * DAY
+        return datetime.fromtimestamp(seconds, timezone.utc).isoformat()
+
+    def ask(self, method, path, body=None, headers=None, also=()):
+        """It must succeed, or get one of the statuses `also`."""
+        answer = self.node.request(
+            method, path, body, headers, connection=self.connection, quiet=method == "GET"
+        )
+        assert answer.status < 300 or answer.status in also, (method, path, body, answer)
+        return answer
+
+    def data(self, method, path, body=None):
+        return self.ask(method, path, body).json()["data"]
+
+    def search(self, query):
+        found, cursor = [], ""
+        while cursor is not None:
+            page = self.ask("GET", f"/api/messages?limit=1000&{query}{cursor}").json()
+            found += page["data"]
+            cursor = page["next_cursor"] and f"&cursor={page['next_cursor']}"
+        return found[::-1]
+
+
+class HttpTarget:
+    def __init__(self):
+        self.mode = "up"
+        self.receiver = Receiver(self._answer).up()
+        self.options = {"target": self.receiver.url}
+        self._accepted = []
+        self._known = collections.defaultdict(set)
+
+    def _answer(self, request):
+        payload = json.loads(request.body)
+        # Going down then breaks no kept connection, which would put a message in doubt.
+        headers = {"connection": "close"}
+        if self.mode == "picky" and payload["bad"]:
+            return Reply(422, headers)
+        replay, known = request.headers["postoffice-replay"], self._known[payload["n"]]
+        if not (request.marked and replay in known):
+            known.add(replay)
+            self._accepted.append(payload["n"])
+        return Reply(200, headers)
+
+    def set(self, mode):
+        before, self.mode = self.mode, mode
+        if mode == "down":
+            self.receiver.down()
+        elif before == "down":
+            self.receiver.up()
+
+    def accepted(self):
+        """The messages' numbers in the order of arrival, without marked duplicates."""
+        return list(self._accepted)
+
+    def close(self):
+        self.receiver.down()
+
+
+class LinkTarget:
+    """A topic at the centre. It is down while it is full."""
+
+    def __init__(self, centre, name):
+        self.centre, self.name = centre, name
+        self.path = f"/api/topics/{name}"
+        self.options = {"type": "postoffice", "target": centre.node.url + self.path}
+        centre.ask("POST", "/api/topics", {"name": name, "when_full": "refuse"})
+
+    def set(self, mode):
+        self.centre.ask("PATCH", self.path, {"max_backlog_bytes": 1 if mode == "down" else None})
+
+    def accepted(self):
+        stored = self.centre.search(f"topic={self.name}")
+        return [json.loads(each["preview"])["n"] for each in stored]
+
+    def close(self):
+        self.centre.ask("DELETE", self.path)

@@ -1,0 +1,462 @@
+"""Hypothesis mixes the features at random, and after each step the node must agree with model.py.
+
+No rule has a precondition, and each picks its subject by a number: what Hypothesis draws then
+depends on the seed alone, and not on the node's timing.
+"""
+
+import functools
+import hmac
+import itertools
+import json
+import os
+import sys
+import time
+
+import hypothesis
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
+
+from model import UNDELIVERED, WAITING, Message, Publisher, Topic
+from model_check import Checker, eventually, expect
+from model_world import DAY, HttpTarget, LinkTarget, Site
+from node import DEFAULTS, SEED
+
+pytestmark = [pytest.mark.long, pytest.mark.release_only("libfaketime and a sanitizer clash")]
+
+SECONDS = int(os.environ.get("POSTOFFICE_MODEL_SECONDS", 600 if DEFAULTS else 0))
+SETTINGS = hypothesis.settings(
+    max_examples=25,
+    stateful_step_count=40,
+    phases=[hypothesis.Phase.generate],  # Each attempt to shrink may wait for a minute.
+    database=None,
+    deadline=None,
+    report_multiple_bugs=False,
+    suppress_health_check=list(hypothesis.HealthCheck),
+)
+SECRET = "the secret of the inbox"
+TENANT = "x-github-event"  # An attribute that the inbox keeps, too.
+NAMES = (f"topic-{number}" for number in itertools.count(1))
+
+
+def one_of(*values):
+    return st.sampled_from(values)
+
+
+picks = st.integers(0, 59)
+seldom = one_of(False, False, False, True)
+tenants = one_of("a", "b", "c")
+keys = one_of("ann", "bob")
+filters = one_of("a", "ab", "bc", None)
+modes = one_of("up", "up", "picky", "down")
+retentions = one_of(None, 1, 2)
+letters = st.tuples(tenants, one_of("ann", "bob", None), seldom, one_of(0, 0, 0, 0, 1, 2, 30))
+kinds = one_of(
+    {},
+    {"gives_up": True},
+    {"gives_up": True, "at_most_once": True},
+    {"gives_up": True, "ordering": "key"},
+    {"ordering": "key"},
+    {"ordering": "strict"},
+    {"ordering": "strict", "link": True},
+)
+subscriptions = st.builds(dict, kinds, tenants=filters, paused=seldom, target=modes, expires=seldom)
+
+
+def picked(items, pick):
+    """A list of one of the items, or an empty one."""
+    items = list(items)
+    return [items[pick % len(items)]] if items else []
+
+
+def filter_of(publisher):
+    return publisher.tenants and {"attributes": {TENANT: list(publisher.tenants)}}
+
+
+def seconds_of(nights):
+    """Half a day is left, so that the time which the test takes does not count."""
+    return int((nights - 0.5) * DAY) if nights else None
+
+
+def step(decorator=rule, **strategies):
+    """A rule after which node and model are compared."""
+
+    def decorate(function):
+        @functools.wraps(function)
+        def run(self, **arguments):
+            name = function.__name__
+            if name in self.budget:
+                if self.budget[name] == 0:
+                    return
+                self.budget[name] -= 1
+            print(name, arguments)
+            function(self, **arguments)
+            self.checker.settle()
+
+        return decorator(**strategies)(run)
+
+    return decorate
+
+
+class Life(RuleBasedStateMachine):
+    """The life of one topic."""
+
+    def __init__(self, site, centre):
+        super().__init__()
+        self.site, self.centre = site, centre
+        self.name = next(NAMES)
+        self.path = f"/api/topics/{self.name}"
+        self.topic = Topic()
+        self.checker = Checker(site, self.name, self.topic)
+        self.numbers = itertools.count(1)
+        self.published = []
+        self.erased = []  # Texts that no backup and no compacted file may have.
+        self.budget = {"restore": 1, "compact": 2, "restart": 6}  # These take the most time.
+        body = {"name": self.name, "inbox": "github", "inbox_secret": SECRET}
+        site.ask("POST", "/api/topics", {**body, "indexed_fields": ["/bad"]})
+
+    def teardown(self):
+        try:
+            if sys.exc_info()[0] is None:
+                self.end_all_trouble()  # What was held back shows only now.
+        finally:
+            self.site.ask("DELETE", f"{self.path}?force=true")
+            for target in self.checker.targets.values():
+                target.close()
+
+    def tell(self, method, path, body=None, **options):
+        answer = self.site.ask(method, path, body, **options)
+        print("   ", method, path, body or "", "->", answer.status)
+        return answer
+
+    @step(
+        initialize,
+        first=st.lists(subscriptions, min_size=2, max_size=2),
+        batch=st.lists(letters, min_size=8, max_size=8),
+        nights=retentions,
+    )
+    def begin(self, first, batch, nights):
+        self._retain(nights)
+        for options in first:
+            self._subscribe(options, from_now=False)
+        self._publish(batch)
+
+    # ---- Messages ----
+
+    def _payload(self, message):
+        return {"n": message.number, "bad": message.bad, "text": self._text(message)}
+
+    def _text(self, message):
+        return f"{self.name}.{message.number}."
+
+    def _publish(self, batch):
+        messages, lines = [], []
+        for tenant, key, bad, nights in batch:
+            message = Message(next(self.numbers), tenant, key, bad)
+            line = {"topic": self.name, "key": key, "attributes": {TENANT: tenant}}
+            if nights:
+                message.due = self.topic.today + nights
+                line["schedule_at"] = self.site.time(nights - 0.1)
+            messages.append(message)
+            lines.append(json.dumps({**line, "payload": self._payload(message)}))
+        headers = {"content-type": "application/x-ndjson"}
+        answer = self.site.ask("POST", "/api/messages/batch", "\n".join(lines), headers)
+        for message, line in zip(messages, answer.body.splitlines(), strict=True):
+            message.id = json.loads(line)["id"]
+            self.topic.publish(message)
+            self.published.append(message)
+            print("   ", message)
+
+    @step(batch=st.lists(letters, min_size=1, max_size=6))
+    def publish(self, batch):
+        self._publish(batch)
+
+    @step(tenant=tenants, bad=seldom, times=one_of(1, 2))
+    def post_to_inbox(self, tenant, bad, times):
+        message = Message(next(self.numbers), tenant, None, bad)
+        body = json.dumps(self._payload(message)).encode()
+        headers = {
+            TENANT: tenant,
+            "x-github-delivery": str(message.number),
+            "x-hub-signature-256": "sha256=" + hmac.digest(SECRET.encode(), body, "sha256").hex(),
+        }
+        for _ in range(times):
+            self.site.ask("POST", f"/in/{self.name}", body, headers)
+        (found,) = self.site.search(f"topic={self.name}&q={self._text(message)}")
+        message.id = found["id"]
+        self.topic.publish(message)
+        print("   ", message)
+
+    @step(pick=picks)
+    def cancel(self, pick):
+        for message in picked((each for each in self.topic.messages if each.due), pick):
+            self.tell("POST", f"/api/messages/{message.id}/discard")
+            self.topic.cancel(message)
+
+    def _by_key(self, verb, key, messages):
+        certain = [each for each in messages if not self.topic.is_removed(each, any)]
+        for dry_run in (True, False):
+            answer = self.tell("POST", f"{self.path}/{verb}", {"key": key, "dry_run": dry_run})
+            done = answer.json()["data"]
+            assert done["complete"] and len(certain) <= done["messages"] <= len(messages), done
+
+    @step(key=keys)
+    def cancel_by_key(self, key):
+        messages = [each for each in self.topic.messages if each.due and each.key == key]
+        self._by_key("cancel", key, messages)
+        for message in messages:
+            self.topic.cancel(message)
+
+    def _expect_erased(self, messages):
+        for message in messages:
+            assert self.site.ask("GET", f"/api/messages/{message.id}", also=[404]).status == 404
+            self.topic.remove(message)
+            self.erased.append(self._text(message).encode())
+
+    def _expect_nothing_erased_in(self, content, name):
+        found = [text for text in self.erased if text in content]
+        assert not found, f"{name} still has {found}"
+
+    @step(pick=picks)
+    def erase(self, pick):
+        stored = [each for each in self.topic.messages if not self.topic.is_removed(each, any)]
+        for message in picked(stored, pick):
+            self.tell("DELETE", f"/api/messages/{message.id}")
+            self._expect_erased([message])
+
+    @step(key=keys)
+    def erase_by_key(self, key):
+        messages = [each for each in self.topic.messages if each.key == key]
+        self._by_key("erase", key, messages)
+        self._expect_erased(messages)
+        # Retention may have removed some, and left their bytes.
+        self.erased += [self._text(each).encode() for each in self.published if each.key == key]
+
+    def _decide(self, verb, states, pick, named):
+        """Decides about a message that has a delivery in these states. Yields what it concerns."""
+        pairs = itertools.product(self.topic.publishers, self.topic.messages)
+        pairs = [(each, message) for each, message in pairs if each.states(message) & states]
+        for publisher, message in picked(pairs, pick):
+            body = {"publisher": publisher.id} if named else None
+            self.tell("POST", f"/api/messages/{message.id}/{verb}", body, also=(404, 409))
+            for each in [publisher] if named else self.topic.publishers:
+                if message in each.deliveries:
+                    yield each, message
+
+    @step(pick=picks, named=st.booleans())
+    def discard(self, pick, named):
+        for publisher, message in self._decide("discard", UNDELIVERED, pick, named):
+            self.topic.discard(publisher, message)
+
+    @step(pick=picks, named=st.booleans())
+    def retry(self, pick, named):
+        for publisher, message in self._decide("retry", UNDELIVERED | {"discarded"}, pick, named):
+            self.topic.retry(publisher, message, named)
+            self.checker.out_of_order.add((publisher, message.number))
+
+    # ---- Replays ----
+
+    def _replay(self, publisher, body):
+        """Returns the replay, once it has examined all messages."""
+        body = {name: value for name, value in body.items() if value}
+        replay = self.tell("POST", f"/api/publishers/{publisher.id}/replay", body).json()["data"]
+
+        def examined():
+            now = self.site.data("GET", f"/api/replays/{replay['id']}")
+            expect(now["matched"] is not None, f"the replay does not end: {now}")
+            return {**replay, "matched": now["matched"]}
+
+        return eventually(examined)
+
+    @step(
+        pick=picks,
+        states=one_of([], [], ["filtered"], ["dead", "discarded"], ["delivered", "filtered"]),
+        key=one_of(None, None, "ann"),
+        by_time=st.booleans(),
+        apply_filter=seldom,
+    )
+    def replay(self, pick, states, key, by_time, apply_filter):
+        for publisher in picked(self.topic.publishers, pick):
+            body = {"state": states, "key": key, "apply_filter": apply_filter}
+            body["from"] = by_time and self.site.time(-self.topic.today - 1)
+            replay = self._replay(publisher, body)
+            messages = [each for each in publisher.deliveries if key in (None, each.key)]
+            least, most = self.topic.replay(publisher, messages, states, apply_filter)
+            self.checker.out_of_order |= {(publisher, each.number) for each in messages}
+            self.checker.settle()
+            assert len(least) <= replay["matched"] <= len(most), replay
+            # It counts for a limited time, so a stall may make it fewer.
+            assert (replay.get("outside_filter") or 0) <= sum(not publisher.wants(m) for m in most)
+
+    @step(pick=picks, states=one_of([], [], ["dead"]), key=one_of(None, "ann", "bob"))
+    def discard_many(self, pick, states, key):
+        for publisher in picked(self.topic.publishers, pick):
+            self._replay(publisher, {"action": "discard", "state": states, "key": key})
+            for message in publisher.deliveries:
+                if key in (None, message.key):
+                    self.topic.discard(publisher, message, states or UNDELIVERED)
+
+    # ---- Publishers ----
+
+    def _set_target(self, publisher, mode):
+        publisher.target = "up" if publisher.link and mode == "picky" else mode
+        self.checker.targets[publisher].set(publisher.target)
+
+    def _subscribe(self, options, from_now):
+        publisher = Publisher(**options)
+        target = LinkTarget(self.centre, next(NAMES)) if publisher.link else HttpTarget()
+        self.checker.targets[publisher] = target
+        self._set_target(publisher, publisher.target)
+        body = {
+            **target.options,
+            "topic": self.name,
+            "active": not publisher.paused,
+            "from_now": from_now,
+            "filter": filter_of(publisher),
+            "expire_after_seconds": seconds_of(publisher.expires),
+            "seconds_retry": 1,
+            "retry_max_seconds": 1,
+            "max_attempts": 1_000_000,
+        }
+        if not publisher.link:
+            body["ordering"] = publisher.ordering
+            body["dead_statuses"] = [422] if publisher.gives_up else None
+            body["guarantee"] = "at_most_once" if publisher.at_most_once else None
+        publisher.id = self.site.data("POST", "/api/publishers", body)["id"]
+        print("   ", publisher)
+        self.topic.subscribe(publisher, from_now)
+
+    @step(options=subscriptions, from_now=seldom)
+    def create_publisher(self, options, from_now):
+        if len(self.topic.publishers) < 4:
+            self._subscribe(options, from_now)
+
+    @step(pick=picks)
+    def delete_publisher(self, pick):
+        for publisher in picked(self.topic.publishers, pick):
+            self.tell("DELETE", f"/api/publishers/{publisher.id}")
+            self.topic.publishers.remove(publisher)
+
+    @step(pick=picks, wanted=filters)
+    def change_filter(self, pick, wanted):
+        for publisher in picked(self.topic.publishers, pick):
+            publisher.tenants = wanted
+            self.tell("PATCH", f"/api/publishers/{publisher.id}", {"filter": filter_of(publisher)})
+
+    def _pause(self, publisher, paused):
+        publisher.paused = paused
+        self.tell("POST", f"/api/publishers/{publisher.id}/{'pause' if paused else 'resume'}")
+
+    @step(pick=picks)
+    def pause_or_resume(self, pick):
+        for publisher in picked(self.topic.publishers, pick):
+            self._pause(publisher, not publisher.paused)
+
+    @step(pick=picks, mode=modes)
+    def change_target(self, pick, mode):
+        for publisher in picked(self.topic.publishers, pick):
+            print("    of publisher", publisher.id)
+            self._set_target(publisher, mode)
+
+    @step()
+    def end_all_trouble(self):
+        for publisher in self.topic.publishers:
+            self._set_target(publisher, "up")
+            self._pause(publisher, False)
+
+    # ---- The topic ----
+
+    def _retain(self, nights):
+        self.topic.retention = nights
+        self.tell("PATCH", self.path, {"retention_seconds": seconds_of(nights)})
+
+    @step(nights=retentions)
+    def change_retention(self, nights):
+        self._retain(nights)
+
+    @step(
+        when_full=one_of("forget_settled", "forget_settled", "drop_oldest", "refuse"),
+        then=st.lists(letters, min_size=3, max_size=3),
+    )
+    def fill_topic(self, when_full, then):
+        """With a limit of one byte, the topic must remove all that it may."""
+        self.topic.when_full = when_full
+        self.tell("PATCH", self.path, {"max_backlog_bytes": 1, "when_full": when_full})
+        body = {"topic": self.name, "payload": "too much"}
+        assert self.site.ask("POST", "/api/messages", body, also=[507]).status == 507
+        self.checker.settle()
+        self.tell("PATCH", self.path, {"max_backlog_bytes": None})
+        self.checker.settle()
+        self.topic.when_full = None
+        self._publish(then)
+
+    @step(tenant=tenants, key=keys, pick=picks)
+    def search(self, tenant, key, pick):
+        search = self.checker.search
+        search(f"attr.{TENANT}={tenant}", lambda each: {each.tenant == tenant})
+        search(f"key={key}", lambda each: {each.key == key})
+        search("field./bad=true", lambda each: {each.bad})
+        for publisher in picked(self.topic.publishers, pick):
+            search(f"publisher={publisher.id}&state=scheduled", lambda each: {bool(each.due)})
+            for state in (WAITING, "delivered", "dead", "ambiguous", "discarded", "filtered"):
+                named = "pending&state=retrying" if state == WAITING else state
+                search(
+                    f"publisher={publisher.id}&state={named}",
+                    lambda each: {found == state for found in publisher.states(each)} or {False},
+                )
+
+    # ---- The node ----
+
+    @step(kill=st.booleans(), overnight=one_of(True, True, False))
+    def restart(self, kill, overnight):
+        self.site.stop(kill)
+        for publisher in self.topic.publishers if kill else ():
+            self.topic.doubt(publisher)
+        if overnight:
+            self.site.days_ahead += 1
+            self.topic.pass_night()
+        self.site.start()
+
+    @step()
+    def compact(self):
+        self.site.stop()
+        self.site.offline("compact")
+        for file in self.site.node.directory.rglob("*") if self.erased else ():
+            if file.is_file():
+                self._expect_nothing_erased_in(file.read_bytes().rstrip(b"\0"), file)
+        self.site.start()
+
+    @step()
+    def restore(self):
+        active = [each for each in self.topic.publishers if not each.paused]
+        backup = self.site.ask("GET", "/api/backup").body
+        self._expect_nothing_erased_in(backup, "the backup")
+        self.site.stop()
+        self.site.restore(backup)
+        self.site.start()
+        self.topic.restore()
+        self.checker.settle()
+        for publisher in active:
+            self._pause(publisher, False)
+
+
+def test_the_node_does_what_the_manual_promises(new_node, capsys):
+    deadline = time.monotonic() + SECONDS
+    for seed in itertools.count(SEED):
+        sites = [Site(new_node("--retention=1000d", start=False)) for _ in range(2)]
+
+        @hypothesis.seed(seed)
+        def new_life():
+            capsys.readouterr()  # A failure shows the steps of its own life only.
+            print(f"POSTOFFICE_SEED={seed}")
+            sites[0].forget_restore()
+            return Life(*sites)
+
+        run_state_machine_as_test(new_life, settings=SETTINGS)
+        for site in sites:
+            site.stop()
+            site.offline("check")
+            site.node.remove()
+            new_node.nodes.remove(site.node)
+        if time.monotonic() >= deadline:
+            break
