@@ -305,6 +305,35 @@ static struct replay replay_of(struct story *story, uint32_t id)
     return replay;
 }
 
+static void test_a_replay_beyond_the_cursor_repeats_nothing_that_was_waiting(void **state)
+{
+    struct story story;
+    struct error error = {0};
+    struct feed_item *items;
+    uint32_t count;
+    uint64_t upto;
+    const struct command_replay_start start = {
+        .publisher_id = 1, .upto = 100, .any_state = true, .detailed = true};
+    (void)state;
+    begin(&story, 3, 0);
+    const struct command_level level = {.level = FEATURE_LEVEL_REPLAY_AHEAD,
+                                        .version = slice_text("0")};
+    command_level_encode(&story.entry, 1400, &level);
+    assert_int_equal(story_tell(&story).code, 0);
+    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 1500, 3).count, 1);
+    command_replay_start_encode(&story.entry, 2000, &start);
+    uint32_t id = (uint32_t)story_tell(&story).id;
+    assert_int_equal(story_grant(&story, 1, 1, &(uint64_t){1}, 1, NULL, 0), 0);
+    story_outcome(&story, 2100, 1, DELIVERY_DELIVERED);
+    struct replay job = replay_of(&story, id);
+    expect_ok(query_replay_feed(story_look(&story), &job, job.cursor, 9, 99, story_arena(&story),
+                                &items, &count, &upto, &error),
+              &error);
+    assert_int_equal(count, 1);
+    assert_int_equal(items[0].position, 3);
+    story_end(&story);
+}
+
 static void test_what_was_delivered_is_sent_again(void **state)
 {
     struct story story;
@@ -535,6 +564,7 @@ int main(void)
         cmocka_unit_test(test_a_circuit_outlives_its_leader),
         cmocka_unit_test(test_secrets_rotate),
         cmocka_unit_test(test_a_pause_knows_who),
+        cmocka_unit_test(test_a_replay_beyond_the_cursor_repeats_nothing_that_was_waiting),
         cmocka_unit_test(test_what_was_delivered_is_sent_again),
         cmocka_unit_test(test_a_cancelled_replay_makes_no_more_steps),
         cmocka_unit_test(test_a_replay_leaves_other_outcomes_alone),
