@@ -15,6 +15,8 @@ static bool notices(struct trial *trial, enum naive_twist twist, uint64_t seed, 
     bool noticed = false;
     for (uint64_t history = 0; !noticed && history < HISTORIES; history++) {
         trial_open(trial, seed + history, twist);
+        /* From level 6 on, the rule for filters hides this one. */
+        trial->level = twist == TWIST_DISCARDED_AWAITS_TURN ? 5 : 0;
         for (uint32_t i = 1; !noticed && i <= STEPS; i++)
             noticed = !trial_step(trial, false, words, words_size);
         trial_close(trial);
