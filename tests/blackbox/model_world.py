@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import time
 from datetime import datetime, timezone
+from pathlib import Path
 
 from node import PATIENCE, environment, wait_until
 from receiver import Receiver, Reply
@@ -43,9 +44,12 @@ class Site:
     def stop(self, kill=False):
         self.connection.close()
         if kill:
+            pid = self.node.process.pid
             self.node.kill()
+            for name in (f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}"):
+                Path("/dev/shm", name).unlink(missing_ok=True)  # libfaketime leaves them.
         else:
-            assert self.node.stop() == 0
+            assert (code := self.node.stop()) == 0, f"the node ended with {code}"
 
     def offline(self, *arguments, stdin=b""):
         node = self.node
@@ -56,7 +60,7 @@ class Site:
             capture_output=True,
             timeout=PATIENCE,
         )
-        assert done.returncode == 0, done
+        assert done.returncode == 0, f"{arguments} ended with {done.returncode}: {done.stderr}"
 
     def restore(self, backup):
         shutil.rmtree(self.node.directory)

@@ -4,6 +4,7 @@ No rule has a precondition, and each picks its subject by a number: what Hypothe
 depends on the seed alone, and not on the node's timing.
 """
 
+import contextlib
 import functools
 import hmac
 import itertools
@@ -78,6 +79,18 @@ def seconds_of(nights):
     return int((nights - 0.5) * DAY) if nights else None
 
 
+class Failure(BaseException):
+    """Hypothesis lets it pass. It would repeat an Exception, on nodes that may be down by then."""
+
+
+@contextlib.contextmanager
+def without_repetition():
+    try:
+        yield
+    except Exception as error:
+        raise Failure from error
+
+
 def step(decorator=rule, **strategies):
     """A rule after which node and model are compared."""
 
@@ -90,8 +103,9 @@ def step(decorator=rule, **strategies):
                     return
                 self.budget[name] -= 1
             print(name, arguments)
-            function(self, **arguments)
-            self.checker.settle()
+            with without_repetition():
+                function(self, **arguments)
+                self.checker.settle()
 
         return decorator(**strategies)(run)
 
@@ -115,12 +129,14 @@ class Life(RuleBasedStateMachine):
         body = {"name": self.name, "inbox": "github", "inbox_secret": SECRET}
         site.ask("POST", "/api/topics", {**body, "indexed_fields": ["/bad"]})
 
+    @without_repetition()
     def teardown(self):
         try:
             if sys.exc_info()[0] is None:
                 self.end_all_trouble()  # What was held back shows only now.
+            if not isinstance(sys.exc_info()[1], Failure):
+                self.site.ask("DELETE", f"{self.path}?force=true")
         finally:
-            self.site.ask("DELETE", f"{self.path}?force=true")
             for target in self.checker.targets.values():
                 target.close()
 
@@ -446,13 +462,17 @@ def test_the_node_does_what_the_manual_promises(new_node, capsys):
         sites = [Site(new_node("--retention=1000d", start=False)) for _ in range(2)]
 
         @hypothesis.seed(seed)
+        @without_repetition()
         def new_life():
+            sites[0].forget_restore()
             capsys.readouterr()  # A failure shows the steps of its own life only.
             print(f"POSTOFFICE_SEED={seed}")
-            sites[0].forget_restore()
             return Life(*sites)
 
-        run_state_machine_as_test(new_life, settings=SETTINGS)
+        try:
+            run_state_machine_as_test(new_life, settings=SETTINGS)
+        except Failure as failure:
+            raise failure.__cause__ from None
         for site in sites:
             site.stop()
             site.offline("check")
