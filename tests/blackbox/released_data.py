@@ -13,7 +13,7 @@ from node import Node, wait_until
 from receiver import Receiver, Reply, ok
 
 HERE = Path(__file__).parent / "released"
-VERSIONS = ("0.1.0", "0.2.0", "0.3.0")
+VERSIONS = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 # What changes from one moment or node to the next.
 FLEETING = {
     "now",

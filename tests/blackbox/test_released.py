@@ -17,6 +17,8 @@ from cluster import Cluster, ClusterWriters
 from link_line import link, listed
 from node import BINARY, Node, run_program, wait_until
 from released_data import VERSIONS, tell, told_of, unpack, without_fleeting
+from test_cancel import cancelled
+from test_filter_holds import publish, replay, tenants
 
 pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk]
 
@@ -26,6 +28,7 @@ needs_released = pytest.mark.skipif(
     FOLDER is None, reason="needs the released programs: scripts/test --slow"
 )
 NEWEST_LEVEL = 6
+BEFORE_0_4 = VERSIONS[: VERSIONS.index("0.4.0")]
 
 
 def differences(old, new, path=""):
@@ -69,6 +72,25 @@ def test_data_opens_whole(new_node, tmp_path, version, compacted):
     assert made["id"] > max(message["id"] for message in told["messages"])
 
 
+@pytest.mark.parametrize("version", VERSIONS)
+def test_released_data_is_erased(new_node, tmp_path, version):
+    told = json.loads(told_of(version).read_text())
+    node = new_node("--retention=3000000000", directory=unpack(tmp_path, version), start=False)
+    node.token = told["token"]
+    node.start()
+    wait_until(lambda: level(node) == NEWEST_LEVEL, "the level rises")
+    longest = node.message(12)
+    text = json.dumps(longest["payload"]["text"]).encode()
+    assert text in node.get("/api/backup").body
+    assert node.post("/api/topics/orders/erase", {"key": longest["key"]}).status == 200
+    assert text not in node.get("/api/backup").body
+    assert [each["payload"] for each in tell(node)["messages"]] == [
+        each["payload"] for each in told["messages"] if each["key"] != longest["key"]
+    ]
+    assert node.stop() == 0
+    assert run_program("check", f"--data-dir={node.directory}").returncode == 0
+
+
 # ---- Members ----
 
 
@@ -104,10 +126,11 @@ def level(node):
 @pytest.mark.parametrize(
     "old_cluster, leader_first, refusal",
     [
-        ("0.1.0", True, "format 10, this program knows 6"),
-        ("0.1.0", False, "format 10, this program knows 6"),
-        ("0.2.0", True, "format 10, written by"),
-        ("0.3.0", True, "format 10, written by"),
+        ("0.1.0", True, "format 11, this program knows 6"),
+        ("0.1.0", False, "format 11, this program knows 6"),
+        ("0.2.0", True, "format 11, written by"),
+        ("0.3.0", True, "format 11, written by"),
+        ("0.4.0", True, "format 11, written by"),
     ],
     indirect=["old_cluster"],
 )
@@ -215,7 +238,7 @@ def test_send_and_prune_do_without_what_a_released_node_lacks(new_node, version)
 
 
 @needs_released
-@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("version", BEFORE_0_4)
 def test_a_link_waits_for_a_released_centre_and_says_why(node, new_node, version):
     centre = new_node(start=False)
     centre.binary = Path(f"{FOLDER}/{version}/postoffice")
@@ -238,7 +261,7 @@ def run_released(version, *arguments, **options):
 
 
 @needs_released
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])  # 0.1.0 has no backup.
+@pytest.mark.parametrize("version", VERSIONS[1:])  # 0.1.0 has no backup.
 def test_a_released_program_backs_up_a_new_node(node, new_node, receiver, tmp_path, version):
     """Today's program restores the file. The released one refuses to."""
     wait_until(lambda: level(node) == NEWEST_LEVEL, "the level rises")
@@ -248,7 +271,8 @@ def test_a_released_program_backs_up_a_new_node(node, new_node, receiver, tmp_pa
     identities = [node.publish(each)["id"] for each in payloads]
     file, copy = tmp_path / "backup", new_node(start=False)
     made = run_released(version, "backup", file, f"--url={node.url}")
-    assert (made.returncode, made.stderr) == (0, ""), made
+    assert made.returncode == 0, made
+    assert made.stderr == "" if version in BEFORE_0_4 else "not verified" in made.stderr, made
     refused = run_released(version, "restore", file, f"--data-dir={copy.directory}")
     assert refused.returncode == 1 and "newer" in refused.stderr, refused
     assert json.loads(run_program("check", file, "--json").stdout)["level"] == NEWEST_LEVEL
@@ -280,7 +304,7 @@ def test_apply_stores_no_mask_on_a_released_node(new_node, receiver, version):
 
 
 @needs_released
-@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("version", BEFORE_0_4)
 def test_a_released_node_is_named_as_one_that_shows_secret_urls(new_node, version):
     node = new_node(start=False)
     node.binary = Path(f"{FOLDER}/{version}/postoffice")
@@ -320,6 +344,38 @@ def test_replays_beside_the_released_program(old_cluster, receiver):
     wait_until(lambda: done()["state"] == "done", "the replay is done")
     assert done()["request"]["state"] == ["delivered"]
     assert (done()["done"], done()["delivered"]) == (5, None)
+    old_cluster.wait_agreement()
+
+
+@needs_released
+@pytest.mark.parametrize("old_cluster", ["0.4.0"], indirect=True)
+@pytest.mark.parametrize("new_leads", [True, False])
+def test_what_level_6_changes_is_applied_as_before(old_cluster, receiver, new_leads):
+    """One of the released members runs on a directory that today's program has compacted."""
+    new, old, compacted = old_cluster.nodes
+    wait_until(lambda: level(new) == 5, "the level rises")
+    restart_with(old_cluster, new, BINARY)
+    old_cluster.make_leader(new if new_leads else old)
+    new.topic()
+    running, paused = (
+        new.publisher(f"{receiver.url}/{active}", filter=tenants("a"), active=active)["id"]
+        for active in (True, False)
+    )
+    first, excluded, *_ = (publish(new, tenant, key="k") for tenant in "abbab")
+    for message in (first, excluded):
+        assert new.post(f"/api/messages/{message}/discard", {"publisher": paused}).status == 200
+    assert new.post(f"/api/messages/{cancelled(new)}/retry").status == 200
+    cancelled(new)
+    for publisher in (running, paused):
+        replay(new, publisher)
+    for action in ("cancel", "erase"):
+        assert new.post(f"/api/topics/orders/{action}", {"key": "k"}).status in (404, 409)
+    assert new.request("PATCH", "/api/topics/orders", {"retention_seconds": 1}).status == 200
+    wait_until(lambda: new.get(f"/api/messages/{excluded}").status == 404, "it is removed")
+    assert new.publisher_state(paused)["backlog"] == 4
+    assert compacted.stop() == 0
+    assert run_program("compact", f"--data-dir={compacted.directory}").returncode == 0
+    compacted.start()
     old_cluster.wait_agreement()
 
 
