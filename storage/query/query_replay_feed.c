@@ -80,6 +80,13 @@ static bool is_asked(struct feed *feed, const struct message *message)
            payload_has_text(message->payload, request->text, &feed->readable);
 }
 
+/* A message that was cancelled before the publisher came has no row, and so no time. It is shown as
+ * discarded, but is backlog until its turn, and a discard must be able to empty the backlog. */
+static bool is_cancelled_backlog(const struct message *message, const struct delivery *delivery)
+{
+    return message->cancelled && delivery->state == DELIVERY_DISCARDED && delivery->since_ms == 0;
+}
+
 /* Adds the message if the replay selects it. */
 static int look(struct feed *feed, struct log_pair pair, struct error *error)
 {
@@ -93,6 +100,8 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     uint64_t key = key_hash(message.key);
     rc = view_derive(feed->view, &feed->progress, pair.position, &message, feed->arena, &delivery,
                      error);
+    if (replay->request.action == REPLAY_DISCARD && is_cancelled_backlog(&message, &delivery))
+        delivery.state = DELIVERY_PENDING;
     if (rc != 0 || delivery.open || !replay_wants(replay, delivery.state) ||
         !failure_filter_match(replay->request.failure, &delivery))
         return rc;

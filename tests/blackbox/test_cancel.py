@@ -48,6 +48,22 @@ def test_a_retry_sends_it_only_where_it_says(node, receiver, new_receiver, activ
     assert (receiver.counts(), other.counts()) == ({message: 1}, {})
 
 
+def test_a_discard_takes_it_out_of_a_later_backlog(node, receiver):
+    node.topic()
+    cancelled(node)
+    held = node.publisher(receiver.url, active=False)["id"]
+    replay(node, held, action="discard")
+    state = node.publisher_state(held)
+    assert (state["backlog"], state["discarded"]) == (0, 1)
+    again = node.post(f"/api/publishers/{held}/replay", {"action": "discard", "dry_run": True})
+    assert again.json()["data"]["matched"] == 0
+    replay(node, held, state="discarded")
+    assert node.post(f"/api/publishers/{held}/resume").status == 200
+    last = publish(node, "a")
+    node.wait_backlog(held)
+    assert receiver.counts() == {last: 1}
+
+
 def test_by_key(node, receiver):
     node.topic()
     publisher = node.publisher(receiver.url, active=False)["id"]
