@@ -124,9 +124,11 @@ static int copy_entry(const struct old_log *old, struct log *log, struct log_bas
 {
     const struct log_found *found = &old->found.found;
     struct log_read *read = read_entries(old, base->index + 1, base->index + 1);
+    struct entry *listed = &found->entries[base->index - found->base.index];
+    /* A change must fill its buffer, and one that was read shares it with its record's header. */
+    struct entry *entry = listed->type == ENTRY_CHANGE ? listed : read->entries;
     struct log_place place;
-    struct log_write write = {
-        .base = *base, .count = 1, .entries = read->entries, .places = &place};
+    struct log_write write = {.base = *base, .count = 1, .entries = entry, .places = &place};
     int rc = read->error.code;
     if (rc == 0) {
         log_append(log, &write);
@@ -138,7 +140,7 @@ static int copy_entry(const struct old_log *old, struct log *log, struct log_bas
     if (rc != 0 && log_no_space(log))
         rc = error_set(error, ERR_NO_SPACE, "the disk has no space for another segment");
     log_read_free(read);
-    *base = log_base_after(base, &found->entries[base->index - found->base.index]);
+    *base = log_base_after(base, listed);
     return rc;
 }
 

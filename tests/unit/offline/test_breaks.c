@@ -91,6 +91,7 @@ static int run(int (*command)(struct error *error), unsigned calls)
 /* ---- A member of three ---- */
 
 static uint64_t spoiled_index; /* This entry cannot be applied; 0: none. */
+static uint64_t change_index;  /* This entry changes the members; 0: none. */
 
 static void encode_entry(struct encoder *entry, uint64_t index)
 {
@@ -143,7 +144,8 @@ static void append(struct log *log, uint64_t index)
     struct encoder bytes = {0};
     struct log_write *write = memory_new_zeroed(1, sizeof *write);
     encode_entry(&bytes, index);
-    struct buffer *buffer = entry_copy(encoder_slice(&bytes));
+    struct buffer *buffer =
+        index == change_index ? three_voters() : entry_copy(encoder_slice(&bytes));
     encoder_close(&bytes);
     write->count = 1;
     write->entries = memory_new_zeroed(1, sizeof *write->entries);
@@ -152,7 +154,7 @@ static void append(struct log *log, uint64_t index)
     write->entries[0] = (struct entry){
         .index = index,
         .term = 3,
-        .type = ENTRY_COMMAND,
+        .type = index == change_index ? ENTRY_CHANGE : ENTRY_COMMAND,
         .checksum = entry_checksum(buffer_slice(buffer)),
         .payload = buffer_slice(buffer),
         .buffer = buffer,
@@ -429,6 +431,16 @@ static void test_compact_keeps_entries_that_fill_several_segments(void **state)
     expect_message(last - BASE);
 }
 
+static void test_compact_keeps_a_change_of_members_that_is_not_applied(void **state)
+{
+    (void)state;
+    change_index = APPLIED + 2;
+    make_member(LAST);
+    change_index = 0;
+    assert_int_equal(run(compact, 0), 0);
+    assert_int_equal(expect_same_member(LAST), APPLIED + 1);
+}
+
 static void test_compact_refuses_a_log_that_has_lost_entries(void **state)
 {
     (void)state;
@@ -474,6 +486,7 @@ int main(void)
         cmocka_unit_test(test_restore),
         cmocka_unit_test(test_compact_keeps_vote_and_entries_wherever_it_is_killed),
         cmocka_unit_test(test_compact_keeps_entries_that_fill_several_segments),
+        cmocka_unit_test(test_compact_keeps_a_change_of_members_that_is_not_applied),
         cmocka_unit_test(test_compact_refuses_a_log_that_has_lost_entries),
         cmocka_unit_test(test_check_tries_the_entries_that_are_not_applied)};
     struct data_dir dir;
