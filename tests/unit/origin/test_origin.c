@@ -273,6 +273,8 @@ static bool run(uint64_t seed, enum rule off)
         while (i < POLLS / 2 && more-- > 0 && world.entry_count < ENTRIES)
             arrive(&world);
         world.faults = i < POLLS * 3 / 4;
+        if (i == POLLS * 3 / 4) /* A time-out keeps the lists short for so long. */
+            world.now_ms += 10 * 60 * 1000;
         poll(&world);
     }
     bool right = is_right(&world);
