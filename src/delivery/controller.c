@@ -160,7 +160,7 @@ static void note_suspect(struct controller *controller, const struct sample *sam
     if (sample->options->ordering != ORDERING_STRICT)
         controller->waits_alone =
             message->holds >= HOLDS_OF_503 ||
-            (is_only && (sample->message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
+            (is_only && (message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
     controller->suspects =
         message->holds > 0 || controller->waits_alone || is_refused_alone(controller, sample);
 }
@@ -193,15 +193,15 @@ static void refuse(struct controller *controller, const struct sample *sample)
 {
     if (!attempt_means(sample->result->attempt, MEANS_DOWN))
         note_life(controller, sample);
-    struct pace *pace = &controller->pace;
-    /* Only evenly spaced requests tell a pool from a limit of the rate. */
-    double rate = pace->rate < 4 * pace->held ? pace->held : 0;
+    const struct paced_request *request = &sample->message->request;
+    /* Refusals in a row have the same requests in flight, whatever their cause. */
+    double rate = controller->last_succeeded ? pace_rate_to_explain(&controller->pace, request) : 0;
     if (controller->waits_alone ||
-        window_refused(&controller->window, window_limits_of(sample->options),
-                       &sample->message->request, rate, sample->now_ms))
-        pace_overlook(pace, &sample->message->request);
+        window_refused(&controller->window, window_limits_of(sample->options), request, rate,
+                       sample->now_ms))
+        pace_overlook(&controller->pace);
     else
-        pace_refused(pace, &sample->message->request, sample->now_ms);
+        pace_refused(&controller->pace, request, sample->now_ms);
 }
 
 /* Failures are often quicker than successes, and then only seem to come in a row. */

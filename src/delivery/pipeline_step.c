@@ -35,8 +35,8 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     uint32_t limit = UINT32_MAX;
     if (pipeline->bucket.rate != 0)
         limit = rate_room(pipeline->bucket.rate / 60.0, bucket_level(&pipeline->bucket, now_ms));
-    if (pace_rate(pace) != 0) {
-        uint32_t paced = rate_room(pace_rate(pace), pace_next_ms(pace, now_ms) <= now_ms);
+    if (!pace_is_free(pace)) {
+        uint32_t paced = rate_room(pace_rate(pace, now_ms), pace_next_ms(pace, now_ms) <= now_ms);
         paced *= sequence_max(pipeline); /* The pace counts a sequence as one. */
         limit = paced < limit ? paced : limit;
     }
@@ -272,7 +272,7 @@ static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t n
     const struct prefetch_queue *due = &pipeline->retries.due;
     const struct prefetched *first = due->count > 0 ? prefetch_queue_at(due, 0) : NULL;
     bool takes_turns = first != NULL && ((first->failed && (first->doubt || first->attempts > 1)) ||
-                                         pipeline->controller.pace.wait_ms != 0);
+                                         pace_backs_off(&pipeline->controller.pace));
     bool new_first = takes_turns && pipeline->new_first;
     if (most > 0 && !pipeline->feed.grant_waits)
         pipeline->new_first = takes_turns && !new_first;

@@ -4,10 +4,9 @@
 
 enum {
     FIRST_REQUESTS = 16,
-    VOTES = 3, /* So many refusals or time-outs that agree are no chance. */
+    VOTES = 3, /* So many refusals that agree are no chance. */
     HOLD_MS = 20 * 1000,
-    HOLD_SUCCESSES = 32, /* They end a hold sooner, if a refusal costs no pause. */
-    QUICK_MS = 100,      /* Shorter latencies tell more about this node than about the target. */
+    QUICK_MS = 100, /* Shorter latencies tell more about this node than about the target. */
 };
 
 static uint32_t least(uint32_t a, uint32_t b)
@@ -23,99 +22,88 @@ uint32_t window_size(const struct window *window, struct window_limits limits)
 
 bool window_is_limited(const struct window *window, struct window_limits limits)
 {
-    return window->hold_ms != 0 && window_size(window, limits) < limits.most;
+    return window->hold_ms != 0 && 4 * window_size(window, limits) <= 3 * limits.most;
 }
 
 void window_forget(struct window *window, struct window_limits limits)
 {
-    bool has_grown = window->size > FIRST_REQUESTS * limits.request;
-    *window = (struct window){.size = has_grown ? window->size : 0};
+    if (window->size < FIRST_REQUESTS * limits.request)
+        window->size = 0;
+    window->hold_ms = window->timeout_ms = window->votes = 0;
 }
 
-static void begin_round(struct window *window, uint32_t size, uint32_t growth, uint64_t now_ms)
+/* Returns whether a request would come near its time-out if all growth went into a queue. */
+static bool nears_timeout(const struct window *window, struct window_limits limits,
+                          const struct paced_request *request, uint32_t size)
 {
-    window->size = size;
-    window->growth = growth;
-    window->round_ms = now_ms;
-    window->successes = 0;
-    window->sum_ms = 0;
-}
-
-/* Returns whether the target is slow even without a queue. */
-static bool is_slow_alone(const struct window *window, double timeout_ms)
-{
-    return window->alone_ms > timeout_ms / 3;
-}
-
-static void end_round(struct window *window, struct window_limits limits, uint64_t now_ms)
-{
-    uint32_t size = window_size(window, limits);
-    uint32_t before = size - least(window->growth, size - 1);
-    double mean_ms = window->sum_ms / window->successes;
     double timeout_ms = window->timeout_ms != 0 ? window->timeout_ms : limits.timeout_ms;
-    double growth =
-        window->votes < VOTES ? size : fmin(size, fmax(limits.request, 4 * window->growth));
-    /* All of the growth may go into a queue. */
-    growth = fmin(growth, size * (0.6 * timeout_ms / (fmax(mean_ms, window->latency_ms) + 1) - 1));
-    if (is_slow_alone(window, timeout_ms))
-        growth = fmax(growth, ceil(size / 2.0));
-    if (before < size && size > FIRST_REQUESTS * limits.request && mean_ms > QUICK_MS &&
-        mean_ms > window->before_ms * (size + before) / (2 * before)) {
-        size = before;
-        window->hold_ms = now_ms + HOLD_MS;
-    }
-    if (now_ms < window->hold_ms || growth < 0)
-        growth = 0;
-    uint32_t added = least((uint32_t)growth, limits.most - size);
-    if (window->growth != 0 && added != 0)
-        window->hold_ms = 0;
-    window->before_ms = mean_ms;
-    begin_round(window, size + added, added, now_ms);
+    double queued_ms = fmax(request->duration_ms, window->latency_ms) - window->alone_ms;
+    return queued_ms * fdim(size, limits.request) / fmax(request->ahead, limits.request) >
+           (timeout_ms - window->alone_ms) / 2;
+}
+
+static void note_latency(struct window *window, struct window_limits limits,
+                         const struct paced_request *request)
+{
+    uint32_t ms = request->duration_ms;
+    window->latency_ms = (window->latency_ms + ms) / 2;
+    if (request->ahead < FIRST_REQUESTS * limits.request)
+        window->first_ms = ms > window->first_ms ? ms : (3 * window->first_ms + ms) / 4;
+    if (request->ahead == 0 || ms < window->alone_ms)
+        window->alone_ms = ms;
+    if (ms > window->timeout_ms)
+        window->timeout_ms = 0;
 }
 
 void window_succeeded(struct window *window, struct window_limits limits,
                       const struct paced_request *request, uint64_t now_ms)
 {
-    if (now_ms < window->round_ms) /* The clock was set back. */
-        window->round_ms = window->hold_ms = 0;
-    window->latency_ms = (window->latency_ms + request->duration_ms) / 2;
-    window->timeouts = 0;
-    if (request->ahead == 0)
-        window->alone_ms = request->duration_ms;
-    if (request->duration_ms > window->timeout_ms)
-        window->timeout_ms = 0;
-    if (window->hold_successes != 0 && --window->hold_successes == 0 && !window->pauses &&
-        window->votes >= VOTES)
-        window->hold_ms = now_ms;
-    if (request->sent_ms < window->round_ms || !request->is_full)
+    uint32_t size = window_size(window, limits);
+    note_latency(window, limits, request);
+    /* The first means that the clock was set back. */
+    if (now_ms + HOLD_MS < window->hold_ms || now_ms > window->hold_ms + HOLD_MS)
+        window->hold_ms = 0;
+    if (!request->is_full || now_ms < window->hold_ms)
         return;
-    window->sum_ms += request->duration_ms;
-    if (++window->successes >= window_size(window, limits))
-        end_round(window, limits, now_ms);
+    if (request->duration_ms > 1.5 * window->first_ms + QUICK_MS) {
+        window->size = size - (size > FIRST_REQUESTS * limits.request);
+        window->hold_ms = now_ms;
+    } else if (nears_timeout(window, limits, request, size + 1)) {
+        window->size = size - (size > 2 && window->timeout_ms != 0 &&
+                               nears_timeout(window, limits, request, size - 1));
+        window->hold_ms = now_ms;
+    } else {
+        window->size = least(size + 1, limits.most);
+    }
+}
+
+static void vote(struct window *window, const struct paced_request *request, double rate)
+{
+    /* A pool refuses much faster than it works, and its size must allow the known rate. */
+    bool is_plausible = window->latency_ms > 2 * request->duration_ms &&
+                        1000.0 * request->older > rate * window->latency_ms;
+    uint32_t against = (uint32_t)fabs((double)request->older - window->pool) + !is_plausible;
+    if (against == 0) {
+        window->votes = least(window->votes + 1, 2 * VOTES);
+    } else if (window->votes > against) {
+        window->votes -= against;
+    } else {
+        window->pool = request->older;
+        window->votes = is_plausible;
+    }
 }
 
 bool window_refused(struct window *window, struct window_limits limits,
                     const struct paced_request *request, double rate, uint64_t now_ms)
 {
     bool was_pool = window->votes >= VOTES;
-    if (!was_pool && rate == 0)
-        return false;
-    /* A pool refuses much faster than it works, and its size must allow the known rate. */
-    bool is_plausible = window->latency_ms > 2 * request->duration_ms &&
-                        1000.0 * request->older > 0.9 * rate * window->latency_ms;
-    if (request->older != window->pool || !is_plausible)
-        window->votes -= least(window->votes, 2);
-    else if (window->hold_successes != HOLD_SUCCESSES)
-        window->votes += window->votes < 2 * VOTES;
-    if (window->votes == 0)
-        window->pool = request->older;
-    window->hold_successes = HOLD_SUCCESSES;
-    window->pauses = request->pause_ms != 0;
+    if (rate != 0 || (was_pool && (request->older < window->pool || now_ms >= window->hold_ms)))
+        vote(window, request, rate);
     if (window->votes >= VOTES) {
         window->hold_ms = now_ms + HOLD_MS;
-        begin_round(window, least(window_size(window, limits), window->pool), 0, now_ms);
+        window->size = least(window_size(window, limits), window->pool);
     } else if (was_pool) {
-        *window = (struct window){.latency_ms = window->latency_ms};
+        window_forget(window, limits);
     }
     return window->votes >= VOTES;
 }
@@ -124,16 +112,16 @@ void window_halve(struct window *window, struct window_limits limits, uint32_t o
                   uint64_t now_ms)
 {
     window->hold_ms = now_ms + HOLD_MS;
-    begin_round(window, least(window_size(window, limits), others / 2 + 1), 0, now_ms);
+    window->size = least(window_size(window, limits), others / 2 + 1);
 }
 
+/* The target probably still works on the request, so no other takes its place. */
 void window_timed_out(struct window *window, struct window_limits limits,
                       const struct paced_request *request, uint64_t now_ms)
 {
     if (request->duration_ms < 5 * QUICK_MS || window->latency_ms < request->duration_ms / 2)
         return;
-    if (is_slow_alone(window, request->duration_ms) && ++window->timeouts < VOTES)
-        return;
     window->timeout_ms = request->duration_ms;
-    window_halve(window, limits, request->ahead, now_ms);
+    window->hold_ms = now_ms;
+    window->size = least(window_size(window, limits), request->others + (request->others == 0));
 }

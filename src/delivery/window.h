@@ -1,11 +1,11 @@
 /* window.h - finds how many requests a target takes at once; without I/O.
  *
- * The window begins at 16 requests. While it is full it grows once a round, which is a window of
- * successes. Each growth is an experiment: if it only makes the answers slower, it is taken back.
+ * The window begins at 16 requests. While it is full, each success adds one, unless it shows that
+ * requests only queue: it was half as slow again as with those 16, or it came near the time-out.
  *
- * It shrinks for two reasons. A time-out halves it if the successes have become slow, too; otherwise
- * that request merely hangs. And a target that refuses only beyond some number of requests, like a
- * pool of workers, gets that number.
+ * A time-out takes one away if the successes have become slow, too; otherwise that request merely
+ * hangs. And a target that refuses only beyond some number of requests, like a pool of workers, gets
+ * that number.
  *
  * Sizes are messages, times are milliseconds. Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_WINDOW_H
@@ -16,22 +16,13 @@
 /* Zero-initialised: the first size. */
 struct window {
     uint32_t size;
-    uint32_t growth;     /* What the last round has added. */
+    uint32_t latency_ms; /* Of the last few successes, ... */
+    uint32_t first_ms;   /* ... of those within the first size, ... */
+    uint32_t alone_ms;   /* ... and the least since one had no request ahead of it. */
+    uint32_t timeout_ms; /* Of an overloaded request, since a gateway's may be short; 0: none. */
     uint32_t pool;       /* How many the target seems to keep when it refuses one, ... */
     uint32_t votes;      /* ... and the refusals that agree. */
-    uint32_t latency_ms; /* Of the last few successes. */
-    uint32_t alone_ms;   /* Of the last one that had no request ahead of it. */
-    uint32_t timeouts;   /* In a row. */
-    uint32_t
-        timeout_ms; /* After which an overloaded request has ended; a gateway's may be short. */
-    uint32_t hold_successes; /* Left until a pool is tried for more, unless ... */
-    bool pauses;             /* ... the last refusal had a Retry-After. */
-    uint64_t hold_ms;        /* It does not grow before; 0: the target has shown no limit. */
-    /* The round: */
-    uint64_t round_ms;
-    uint32_t successes;
-    double sum_ms;    /* Of their latencies. */
-    double before_ms; /* The mean of the round before. */
+    uint64_t hold_ms;    /* It does not grow before; 0: the target has lately shown no limit. */
 };
 
 struct window_limits {
@@ -49,7 +40,7 @@ void window_forget(struct window *window, struct window_limits limits);
 void window_succeeded(struct window *window, struct window_limits limits,
                       const struct paced_request *request, uint64_t now_ms);
 /* Returns whether the number of requests explains the refusal. `rate`: what the target is known to
- * take in a second. */
+ * take in a second; 0: the refusal is no sign of a pool. */
 bool window_refused(struct window *window, struct window_limits limits,
                     const struct paced_request *request, double rate, uint64_t now_ms);
 void window_timed_out(struct window *window, struct window_limits limits,

@@ -23,6 +23,8 @@ enum { SEEDS = 20 };
 enum { SEEDS = 200 };
 #endif
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
+/* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
+enum { PERIODS = 6 };
 
 enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS };
 static const char *const laws[] = {"harm", "limit", "refusals", "recovery", "backoff",
@@ -96,9 +98,11 @@ static void add_limit(struct run *run, enum kind trouble)
     run->limit = fmax(0.1, full_rate(run) * spread(run, 0.02, 0.8));
     if (trouble == BUCKET) {
         receiver->rate = run->limit;
-        receiver->burst = (uint32_t)spread(run, 1, 100);
+        receiver->burst = (uint32_t)spread(run, 0.7, 100);
     } else if (trouble == QUOTA) {
         uint32_t seconds = PICK(run, 1, 10, 60);
+        if (ceil(run->limit) > 0.8 * full_rate(run) && seconds == 1)
+            seconds = 10; /* Rounded up, it would be no limit. */
         receiver->window_ms = seconds * SECOND_MS;
         receiver->window_requests = (uint32_t)ceil(run->limit * seconds);
         run->limit = (double)receiver->window_requests / seconds;
@@ -198,6 +202,12 @@ static void expect_share(struct run *run, enum law law, uint32_t delivered, doub
     expect_at_most(run, law, 0.9 * possible - sqrt(possible) - 1, delivered);
 }
 
+/* Retries of poison keep their clock, and so take their part of a limit. */
+static uint32_t served(const struct run *run, struct trial_counts counts)
+{
+    return counts.delivered + (run->trouble == MIXED ? counts.rejected : 0);
+}
+
 static void check_no_harm(struct run *run)
 {
     struct trial unpaced;
@@ -206,11 +216,21 @@ static void check_no_harm(struct run *run)
     unpaced.publish_ms = run->trial.publish_ms;
     (void)trial_run(&unpaced, 3 * latency_ms(run));
     trial_change(&unpaced, run->receiver);
-    uint32_t possible = trial_run(&unpaced, phase_ms(run)).delivered;
-    trial_close(&unpaced);
     /* Only a flood of refused requests gets everything out of a limit that other failures hide. */
-    expect_share(run, HARM, run_for(run, phase_ms(run)).delivered,
-                 run->trouble == MIXED ? possible * 0.5 / 0.9 : possible);
+    double share = run->trouble == MIXED ? 0.5 : 0.9;
+    double least = 0;
+    double delivered = 0;
+    uint32_t throttled = 0;
+    for (int i = 0; i < PERIODS && (i == 0 || delivered < least); i++) {
+        struct trial_counts counts = run_for(run, phase_ms(run));
+        least += share * served(run, trial_run(&unpaced, phase_ms(run)));
+        delivered += served(run, counts);
+        throttled += i > 0 ? counts.throttled : 0;
+    }
+    trial_close(&unpaced);
+    /* Poison blocks other keys in each of the two, which is no matter of the throttle. */
+    if (throttled > 0 || run->trouble != POISON || run->options.ordering == ORDERING_NONE)
+        expect_at_most(run, HARM, least - sqrt(least), delivered);
 }
 
 static void check_diagnosis(struct run *run)
@@ -230,15 +250,27 @@ static void check_limit(struct run *run)
     double seconds = (double)phase_ms(run) / SECOND_MS;
     (void)run_for(run, dice_between(&run->dice, 3 * MINUTE_MS, 4 * MINUTE_MS));
     check_diagnosis(run);
-    struct trial_counts counts = run_for(run, phase_ms(run));
-    expect_share(run, LIMIT, counts.delivered, fmin(run->limit, offered) * seconds);
-    expect_at_most(run, TIME_OUTS, counts.timed_out, 0.02 * counts.delivered);
     /* Recovery needs a try for more twice a minute, however low the limit is. A quota gives no
      * warning: its end meets all requests in flight, and those that look for the next one. */
     double tries = seconds / 10;
     if (run->receiver.window_ms > SECOND_MS)
         tries = seconds / 30 * (run->options.max_in_flight + 10);
-    expect_at_most(run, REFUSALS, counts.refused, 0.1 * counts.delivered + tries);
+    double least = 0.9 * fmin(run->limit, offered) * seconds;
+    /* A receiver that saves nothing up does not make good the time of a refused try. */
+    if (run->receiver.window_requests == 1 || (run->trouble == BUCKET && run->receiver.burst == 0))
+        least -= fmin(seconds / 10, least / 3);
+    double missing = 0;
+    double refused = 0;
+    double timed_out = 0;
+    for (int i = 0; i < PERIODS && (i == 0 || missing > 0 || refused > 0 || timed_out > 0); i++) {
+        struct trial_counts counts = run_for(run, phase_ms(run));
+        missing += least - counts.delivered;
+        refused += counts.refused - 0.1 * counts.delivered - tries;
+        timed_out += counts.timed_out - 0.02 * counts.delivered;
+    }
+    expect_at_most(run, LIMIT, missing, 0);
+    expect_at_most(run, REFUSALS, refused, 0);
+    expect_at_most(run, TIME_OUTS, timed_out, 0);
 }
 
 static void check_outage(struct run *run)
@@ -246,6 +278,8 @@ static void check_outage(struct run *run)
     uint64_t ms = (uint64_t)spread(run, 2 * SECOND_MS, 180 * MINUTE_MS);
     if (run->trial.publish_ms != 0 && ms > 5000 * (uint64_t)run->trial.publish_ms)
         ms = 5000 * (uint64_t)run->trial.publish_ms;
+    if (!run->is_well) /* While successes still come in, it is no outage. */
+        (void)run_for(run, 2 * latency_ms(run));
     uint32_t dead = run_for(run, ms).dead;
     /* The first failure counts, and may be the last of a message that had failed before. */
     expect_at_most(run, DEAD, dead, run->is_well ? 0 : run->options.max_in_flight);

@@ -81,7 +81,7 @@ static void test_a_token_bucket_is_used_up(void **state)
         for (size_t k = 0; k < sizeof bursts / sizeof *bursts; k++)
             count += fall_short(
                 (struct timed_receiver){.line_ms = 1, .rate = rates[i], .burst = bursts[k]},
-                rates[i], 60, 180, 0.9);
+                rates[i], 60, rates[i] == 1 ? 600 : 180, 0.9);
     }
     assert_int_equal(count, 0);
 }

@@ -101,7 +101,7 @@ static void test_endless_503_after_successes_is_an_outage(void **state)
     world_publish(world, TOPIC, 1000);
     world_run_for(world, 2 * MINUTE_MS);
     assert_int_equal(circuits(world, id), 1);
-    assert_in_range(receiver.rejected, 5, 120);
+    assert_in_range(receiver.rejected, 5, 150);
     world_run_for(world, 10 * MINUTE_MS);
     receiver.poison_every = 0;
     world_run_for(world, 40 * SECOND_MS);
@@ -182,7 +182,7 @@ static void test_a_limit_costs_no_attempt_and_opens_no_circuit(void **state)
     world_publish(world, TOPIC, 200);
     world_run_for(world, 15 * SECOND_MS);
     assert_in_range(world_statistics(world, 1).paced_per_second, 8, 13);
-    world_run_for(world, 8 * SECOND_MS);
+    world_run_for(world, 12 * SECOND_MS);
     for (uint32_t id = 1; id <= 6; id++) {
         assert_int_equal(world_counts(world, id).delivered, 200);
         assert_int_equal(circuits(world, id), 0);

@@ -288,10 +288,10 @@ static void mutate(struct trial *trial, bool was_open)
         pace_forget(&controller->pace);
         controller->window = (struct window){.size = pipeline->options.max_in_flight};
     }
-    if (trial->mutant == TRIAL_NEVER_GIVES_UP && controller->pace.misses > 2)
-        controller->pace.misses = 2;
-    if (trial->mutant == TRIAL_NEVER_GROWS)
-        controller->pace.level = 0;
+    if (trial->mutant == TRIAL_NEVER_GIVES_UP)
+        controller->pace.trust = 8;
+    if (trial->mutant == TRIAL_NEVER_GROWS && controller->pace.base != 0)
+        controller->pace.knee_ms = (double)trial->now_ms + 20000;
     if (trial->mutant == TRIAL_STALE_RATE)
         pipeline->throttled.count = trial->tried;
     if (trial->mutant == TRIAL_RETRIES_EARLY && was_open && !pipeline_in_outage(pipeline))
@@ -312,15 +312,17 @@ static void report(struct trial *trial, struct trial_event answer)
     if (trial->mutant == TRIAL_NO_GATEWAY && attempt.status == 502)
         attempt.status = 500;
     trial->counts.delivered += attempt.status == 200;
+    trial->counts.rejected += attempt.status != 0 && attempt.status == trial->receiver.rejection;
     trial->counts.refused += attempt.status == 429 || attempt.status == 503;
     trial->counts.timed_out += attempt.class == ATTEMPT_TIMEOUT || attempt.status == 504;
     (void)pipeline_report(trial->pipeline, &result, trial->now_ms);
     mutate(trial, was_open);
+    trial->counts.throttled += controller_throttles(controller, &trial->pipeline->options);
     if (trial->traces && trial->mutant != TRIAL_NO_PACE)
-        printf("%.3f: %u after %u ms; rate %.2f, level %u, misses %u, wait %u, window %u%s\n",
+        printf("%.3f: %u after %u ms; base %.2f, knee %.1f, trust %d, wait %.0f, window %u%s\n",
                (double)trial->now_ms / 1000, attempt.status, attempt.duration_ms,
-               controller->pace.rate, controller->pace.level, controller->pace.misses,
-               controller->pace.wait_ms, controller->window.size,
+               controller->pace.base, (controller->pace.knee_ms - (double)trial->now_ms) / 1000,
+               controller->pace.trust, controller->pace.wait_ms, controller->window.size,
                pipeline_in_outage(trial->pipeline) ? ", open" : "");
 }
 

@@ -25,9 +25,11 @@ enum trial_mutant {
 
 struct trial_counts {
     uint32_t delivered;
+    uint32_t rejected;
     uint32_t refused;
     uint32_t timed_out;
     uint32_t dead;
+    uint32_t throttled; /* Answers after which the publisher was. */
     uint32_t early;     /* Attempts that came before the end of their backoff. */
     uint32_t overtaken; /* New messages that went before a retry that was long due. */
     uint64_t waited_ms; /* The longest time from publishing to the first request. */
