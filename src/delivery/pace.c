@@ -87,9 +87,17 @@ uint32_t pace_sent(struct pace *pace, uint64_t now_ms)
 
 /* ---- Runs ---- */
 
+/* Returns the number with which the next run begins. Later requests that have ended already are
+ * counted in this one. */
+static uint32_t run_end(const struct pace *pace, const struct paced_request *request)
+{
+    double later = fdim(request->others, request->older);
+    return pace->sent - (uint32_t)fmin(later, pace->sent - request->number - 1);
+}
+
 static struct run run_until(const struct pace *pace, const struct paced_request *request)
 {
-    struct run run = {.taken = (int32_t)(request->number - pace->first),
+    struct run run = {.taken = (int32_t)(run_end(pace, request) - 1 - pace->first),
                       .busy_ms = fdim((double)request->sent_ms, (double)pace->run_ms)};
     run.ms = run.busy_ms + request->pause_ms;
     /* Part of a token, or a refusal that overtakes another, would falsify a short run. */
@@ -102,7 +110,7 @@ static struct run run_until(const struct pace *pace, const struct paced_request 
 static void begin_run(struct pace *pace, const struct paced_request *request, double knee_in_ms)
 {
     pace->run_ms = request->sent_ms + request->pause_ms;
-    pace->first = request->number + 1;
+    pace->first = run_end(pace, request);
     pace->knee_ms = (double)pace->refused_ms + request->pause_ms + knee_in_ms;
 }
 
@@ -208,8 +216,10 @@ void pace_refused(struct pace *pace, const struct paced_request *request, uint64
     else
         refuse_paced(pace, request, run);
     double last_ms = (double)(request->number + 1 == pace->sent ? request->sent_ms : now_ms);
-    pace->next_ms =
-        pace_backs_off(pace) ? last_ms + pace->wait_ms : next_after(pace, last_ms, now_ms);
+    /* The refused request has used nothing up, so a low rate need not wait a whole interval. */
+    pace->next_ms = pace_backs_off(pace)
+                        ? last_ms + pace->wait_ms
+                        : fmin(next_after(pace, last_ms, now_ms), last_ms + RAMP_MS / 2.0);
 }
 
 void pace_overlook(struct pace *pace)
@@ -219,7 +229,7 @@ void pace_overlook(struct pace *pace)
 
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
 {
-    if (pace->base != 0 && request->sent_ms < pace->refused_ms)
+    if (request->sent_ms < (pace->base != 0 ? pace->refused_ms : pace->run_ms))
         return;
     pace->knee_ms -= 1000 * advance(pace, request);
     pace->wait_ms = pace->base == 0 ? pace->wait_ms / 4 : 0;

@@ -202,10 +202,11 @@ static void expect_share(struct run *run, enum law law, uint32_t delivered, doub
     expect_at_most(run, law, 0.9 * possible - sqrt(possible) - 1, delivered);
 }
 
-/* Retries of poison keep their clock, and so take their part of a limit. */
+/* Retries of poison keep their clock, and so take their part of a rate. */
 static uint32_t served(const struct run *run, struct trial_counts counts)
 {
-    return counts.delivered + (run->trouble == MIXED ? counts.rejected : 0);
+    return counts.delivered +
+           (run->trouble == MIXED && run->receiver.workers == 0 ? counts.rejected : 0);
 }
 
 static void check_no_harm(struct run *run)

@@ -140,7 +140,7 @@ static void test_a_fixed_window_is_used_up(void **state)
     const struct timed_receiver second = {.line_ms = 5, .window_ms = 1000, .window_requests = 20};
     const struct timed_receiver minute = {.line_ms = 5, .window_ms = 60000, .window_requests = 300};
     (void)state;
-    assert_int_equal(fall_short(second, 20, 60, 180, 0.9) + fall_short(minute, 5, 600, 1800, 0.9),
+    assert_int_equal(fall_short(second, 20, 60, 600, 0.9) + fall_short(minute, 5, 600, 1800, 0.9),
                      0);
 }
 

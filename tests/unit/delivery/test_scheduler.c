@@ -2,6 +2,7 @@
 #include "world.h"
 
 #include "base/memory.h"
+#include "tests/random.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -171,12 +172,8 @@ static void run_chaos(uint64_t seed)
 static void test_chaos(void **state)
 {
     (void)state;
-    const char *one = getenv("SEED");
-    if (one != NULL) {
-        run_chaos(strtoull(one, NULL, 10));
-        return;
-    }
-    for (uint64_t seed = 100; seed < 112; seed++)
+    uint64_t first = random_seed(100);
+    for (uint64_t seed = first; seed < first + 12; seed++)
         run_chaos(seed);
 }
 
