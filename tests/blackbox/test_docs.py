@@ -296,7 +296,7 @@ def test_customers(machine):
 
 
 def test_delivery(machine):
-    credentials, proxy = blocks("docs/delivery.md")
+    credentials, proxy = blocks("docs/targets.md")
     issue(machine, "shop.example", "shop.pem", "shop.key")
     (machine.home / "shop.secret").write_text("a secret\n")
     first, _ = machine.start("postoffice serve")
