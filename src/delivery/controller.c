@@ -103,6 +103,7 @@ struct sample {
     const struct controller_message *message;
     const struct target_result *result;
     uint64_t now_ms;
+    bool is_only; /* No other message was refused since this one. */
 };
 
 bool controller_is_rejection(const struct target_result *result)
@@ -153,16 +154,18 @@ static void note_suspect(struct controller *controller, const struct sample *sam
 {
     const struct controller_message *message = sample->message;
     controller->suspects = controller->waits_alone = false;
-    if (!attempt_means(sample->result->attempt, MEANS_REFUSED))
+    /* Pub/Sub refuses requests, not messages. */
+    if (!attempt_means(sample->result->attempt, MEANS_REFUSED) ||
+        sample->options->type == PUBLISHER_PUBSUB)
         return;
-    bool is_only = controller->refused_position == message->position;
     controller->refused_position = message->position;
-    if (sample->options->ordering != ORDERING_STRICT)
-        controller->waits_alone =
-            message->holds >= HOLDS_OF_503 ||
-            (is_only && (message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
-    controller->suspects =
-        message->holds > 0 || controller->waits_alone || is_refused_alone(controller, sample);
+    controller->suspects = message->holds > 0 || is_refused_alone(controller, sample);
+    if (sample->options->ordering == ORDERING_STRICT)
+        return;
+    controller->suspects |= sample->is_only;
+    controller->waits_alone =
+        message->holds >= HOLDS_OF_503 ||
+        (sample->is_only && (message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
 }
 
 /* ---- Reactions ---- */
@@ -194,12 +197,15 @@ static void refuse(struct controller *controller, const struct sample *sample)
     if (!attempt_means(sample->result->attempt, MEANS_DOWN))
         note_life(controller, sample);
     const struct paced_request *request = &sample->message->request;
+    if (!sample->message->ordered) /* The pace has counted each message of a batch. */
+        pace_overlook(&controller->pace, sample->result->rest);
     /* Refusals in a row have the same requests in flight, whatever their cause. */
     double rate = controller->last_succeeded ? pace_rate_to_explain(&controller->pace, request) : 0;
-    if (controller->waits_alone ||
+    if ((controller->waits_alone &&
+         (sample->is_only || pace_is_calm(&controller->pace, sample->now_ms))) ||
         window_refused(&controller->window, window_limits_of(sample->options), request, rate,
                        sample->now_ms))
-        pace_overlook(&controller->pace);
+        pace_overlook(&controller->pace, 1);
     else
         pace_refused(&controller->pace, request, sample->now_ms);
 }
@@ -282,8 +288,11 @@ enum verdict controller_judge(struct controller *controller,
 {
     if (result->follows && controller->verdict != VERDICT_DELIVERED)
         return controller->verdict;
-    const struct sample sample = {
-        .options = options, .message = message, .result = result, .now_ms = now_ms};
+    const struct sample sample = {.options = options,
+                                  .message = message,
+                                  .result = result,
+                                  .now_ms = now_ms,
+                                  .is_only = controller->refused_position == message->position};
     if (controller->success_ms > now_ms) /* The clock was set back. */
         controller->success_ms = now_ms;
     note_suspect(controller, &sample);

@@ -9,7 +9,8 @@ enum {
     CATCH_UP_MS = 4, /* A request that is so late does not delay the next one. */
     MANY = 12,       /* So many requests say something. */
     TRUST_FIRST = 2,
-    TRUST_MAX = 6,
+    TRUST_LOW = 6,
+    TRUST_MAX = 40,
     RATE_MAX = 1000 * 1000, /* It limits nothing. */
 };
 
@@ -133,9 +134,10 @@ static double guess_limit(const struct pace *pace, const struct paced_request *r
 
 static void end_ramp(struct pace *pace, struct run run, double limit)
 {
-    if (run.ms >= HOLD_MS && run.rate < 1.25 * pace->proven) /* As was expected. */
-        pace->trust = (int32_t)fmin(pace->trust + 1 + (run.taken > MANY), TRUST_MAX);
     if (run.ms >= HOLD_MS) {
+        bool is_expected = run.rate < 1.15 * pace->proven;
+        pace->trust = is_expected ? pace->trust + 1 + run.taken / (2 * MANY)
+                                  : fmin(pace->trust, TRUST_LOW + pace->trust / 4);
         pace->burst /= 2;
         /* The next hold follows a pause too, so this base will hold again. */
         pace->proven = fmax(pace->proven, fmin(MARGIN * pace->base, run.rate / CUT));
@@ -146,10 +148,14 @@ static void end_ramp(struct pace *pace, struct run run, double limit)
 
 static void end_hold(struct pace *pace, struct run run, double limit)
 {
-    double shortfall = fdim(pace->proven * run.busy_ms, 1000 * (run.taken + 1)) / HOLD_MS;
+    double shortfall =
+        fmin(fdim(pace->proven * run.busy_ms, 1000 * (run.taken + 1)) / HOLD_MS, pace->proven / 8);
+    /* So few refusals cost nothing, and may have another cause beside the limit. */
+    bool is_cheap = pace->trust > TRUST_LOW && run.taken >= MANY && run.ms == run.busy_ms;
+    double highest = (is_cheap ? MARGIN : CUT) * pace->base;
     pace->trust -= MARGIN * pace->base > pace->proven ? 1 : 2; /* A guess may be wrong. */
     pace->burst = fmin(4 * pace->burst + 0.25, 2 * (pace->base + 2));
-    pace->proven = fmax(fmin(fmax(pace->proven - shortfall, run.rate), CUT * pace->base), RATE_MIN);
+    pace->proven = fmax(fmin(fmax(pace->proven - shortfall, run.rate), highest), RATE_MIN);
     pace->base = pace->trust < 0 ? 0 : fmax(pace->proven, CUT * limit);
 }
 
@@ -165,37 +171,39 @@ static void refuse_paced(struct pace *pace, const struct paced_request *request,
         end_ramp(pace, run, guess_limit(pace, request, run));
     else
         end_hold(pace, run, guess_limit(pace, request, run));
+    /* A hold of a few requests may pass by chance. */
+    pace->trust = fmin(pace->trust, fmin(TRUST_LOW * (1 + pace->proven), TRUST_MAX));
     pace->wait_ms = 0;
     begin_run(pace, request, pace->base == 0 ? REST_MS : HOLD_MS + RAMP_MS);
 }
 
 static void refuse_free(struct pace *pace, const struct paced_request *request, struct run run)
 {
+    bool is_shown = pace->trust == TRUST_MAX;
     bool rests = (double)pace->refused_ms < pace->knee_ms;
-    bool is_far_worse = run.busy_ms > request->pause_ms && 8 * run.rate < pace->proven;
+    /* A rest ends early if most requests are refused, or if it delivers far less than the pace did. */
+    bool is_worse = is_shown || (run.busy_ms > request->pause_ms && 8 * run.rate < pace->proven);
     if (pace->run_ms == 0 || run.busy_ms > 2 * REST_MS) {
         begin_run(pace, request, 0); /* The first refusal only begins the count. */
-    } else if (run.ms >= 1000 && run.taken > (pace->trust > 0 ? 3 : 8) &&
-               (!rests || is_far_worse)) {
+    } else if (run.ms >= 1000 && run.taken > (is_shown ? 3 : 8) && (!rests || is_worse)) {
         pace->proven = fmax(run.rate, RATE_MIN);
         pace->base = fmax(pace->proven, CUT * 1000 * run.taken / run.ms);
         pace->burst = fmax(0.5, pace->base * request->pause_ms / 1000);
-        pace->trust = TRUST_FIRST;
+        pace->trust = rests || is_shown ? TRUST_MAX : TRUST_FIRST;
         pace->wait_ms = 0;
         begin_run(pace, request, 0);
     }
 }
 
-/* The wait begins so small that it matters only after many more refusals than successes. Those speak
- * for a limit, so they shorten a rest. */
+/* The wait begins so small that it matters only after many more refusals than successes, which show
+ * a limit. */
 static void back_off(struct pace *pace, const struct paced_request *request)
 {
     pace->wait_ms = fmax(2 * pace->wait_ms, exp2(-(double)MANY - request->others));
     if (!pace_backs_off(pace))
         return;
     pace->wait_ms = fmin(fmax(pace->wait_ms, request->duration_ms), RAMP_MS);
-    pace->knee_ms = fmin(pace->knee_ms, (double)pace->run_ms + 2 * HOLD_MS);
-    pace->trust = TRUST_FIRST;
+    pace->trust = TRUST_MAX;
 }
 
 /* ---- Results ---- */
@@ -205,7 +213,9 @@ void pace_refused(struct pace *pace, const struct paced_request *request, uint64
     struct run run = run_until(pace, request);
     /* What was sent before the last reaction is no reason for another. */
     bool is_news = request->sent_ms > pace->refused_ms;
-    pace->first++;
+    /* It may belong to the end of the run before. */
+    pace->first =
+        !is_news && request->sent_ms <= pace->run_ms ? run_end(pace, request) : pace->first + 1;
     if (pace->base == 0 && (is_news || !pace_backs_off(pace)))
         back_off(pace, request);
     if (!is_news)
@@ -222,9 +232,9 @@ void pace_refused(struct pace *pace, const struct paced_request *request, uint64
                         : fmin(next_after(pace, last_ms, now_ms), last_ms + RAMP_MS / 2.0);
 }
 
-void pace_overlook(struct pace *pace)
+void pace_overlook(struct pace *pace, uint32_t count)
 {
-    pace->first++;
+    pace->first += count;
 }
 
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms)

@@ -25,7 +25,7 @@ struct pace {
     double base;         /* Requests a second; 0: no limit. */
     double proven;       /* The base's floor; above it, the base is a guess. */
     double burst;        /* Requests that a guess allows for; it grows with each wrong one. */
-    int32_t trust;       /* That the load causes the refusals. */
+    double trust;        /* That the load causes the refusals. */
     double knee_ms;      /* Without a limit: the end of the rest. */
     double wait_ms;      /* The backoff. */
     double next_ms;      /* Of the next request. */
@@ -69,8 +69,8 @@ uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms);
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
-/* Notes a refusal that has another cause than the rate. */
-void pace_overlook(struct pace *pace);
+/* Notes refusals that say nothing more about the rate. */
+void pace_overlook(struct pace *pace, uint32_t count);
 /* Returns the rate that another cause of this refusal must allow to be plausible; 0: not known. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Makes it free. */

@@ -37,9 +37,12 @@ static bool nears_timeout(const struct window *window, struct window_limits limi
                           const struct paced_request *request, uint32_t size)
 {
     double timeout_ms = window->timeout_ms != 0 ? window->timeout_ms : limits.timeout_ms;
-    double queued_ms = fmax(request->duration_ms, window->latency_ms) - window->alone_ms;
-    return queued_ms * fdim(size, limits.request) / fmax(request->ahead, limits.request) >
-           (timeout_ms - window->alone_ms) / 2;
+    double ms = fmax(request->duration_ms, window->latency_ms);
+    double growth = fdim(size, limits.request) / fmax(request->ahead, limits.request);
+    /* Until a request has timed out, a long wait may just be the target's usual one. */
+    if (window->timeout_ms == 0 && ms * growth < 0.75 * timeout_ms)
+        return false;
+    return (ms - window->alone_ms) * growth > (timeout_ms - window->alone_ms) / 2;
 }
 
 static void note_latency(struct window *window, struct window_limits limits,
@@ -49,8 +52,9 @@ static void note_latency(struct window *window, struct window_limits limits,
     window->latency_ms = (window->latency_ms + ms) / 2;
     if (request->ahead < FIRST_REQUESTS * limits.request)
         window->first_ms = ms > window->first_ms ? ms : (3 * window->first_ms + ms) / 4;
-    if (request->ahead == 0 || ms < window->alone_ms)
+    if (request->ahead == 0)
         window->alone_ms = ms;
+    window->alone_ms = least(window->alone_ms, 2 * window->latency_ms);
     if (ms > window->timeout_ms)
         window->timeout_ms = 0;
 }
@@ -65,12 +69,13 @@ void window_succeeded(struct window *window, struct window_limits limits,
         window->hold_ms = 0;
     if (!request->is_full || now_ms < window->hold_ms)
         return;
-    if (request->duration_ms > 1.5 * window->first_ms + QUICK_MS) {
+    if (size < limits.most && request->duration_ms > 1.5 * window->first_ms + QUICK_MS) {
         window->size = size - (size > FIRST_REQUESTS * limits.request);
         window->hold_ms = now_ms;
     } else if (nears_timeout(window, limits, request, size + 1)) {
-        window->size = size - (size > 2 && window->timeout_ms != 0 &&
-                               nears_timeout(window, limits, request, size - 1));
+        window->size =
+            size - (size > (window->timeout_ms != 0 ? 1 : FIRST_REQUESTS * limits.request) &&
+                    nears_timeout(window, limits, request, size - 1));
         window->hold_ms = now_ms;
     } else {
         window->size = least(size + 1, limits.most);

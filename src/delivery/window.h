@@ -18,7 +18,7 @@ struct window {
     uint32_t size;
     uint32_t latency_ms; /* Of the last few successes, ... */
     uint32_t first_ms;   /* ... of those within the first size, ... */
-    uint32_t alone_ms;   /* ... and the least since one had no request ahead of it. */
+    uint32_t alone_ms;   /* ... and of one that had no request ahead of it. */
     uint32_t timeout_ms; /* Of an overloaded request, since a gateway's may be short; 0: none. */
     uint32_t pool;       /* How many the target seems to keep when it refuses one, ... */
     uint32_t votes;      /* ... and the refusals that agree. */

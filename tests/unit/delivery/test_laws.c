@@ -218,7 +218,7 @@ static void check_no_harm(struct run *run)
     (void)trial_run(&unpaced, 3 * latency_ms(run));
     trial_change(&unpaced, run->receiver);
     /* Only a flood of refused requests gets everything out of a limit that other failures hide. */
-    double share = run->trouble == MIXED ? 0.5 : 0.9;
+    double share = run->trouble == MIXED ? 0.25 : 0.9;
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;

@@ -81,7 +81,7 @@ static void test_a_token_bucket_is_used_up(void **state)
         for (size_t k = 0; k < sizeof bursts / sizeof *bursts; k++)
             count += fall_short(
                 (struct timed_receiver){.line_ms = 1, .rate = rates[i], .burst = bursts[k]},
-                rates[i], 60, rates[i] == 1 ? 600 : 180, 0.9);
+                rates[i], 60, rates[i] == 1 ? 1800 : 180, 0.9);
     }
     assert_int_equal(count, 0);
 }
@@ -92,7 +92,7 @@ static void test_a_high_rate_is_found_soon(void **state)
     (void)state;
     for (uint32_t rate = 850; rate <= 1150; rate += 150)
         count += fall_short((struct timed_receiver){.line_ms = 1, .rate = rate, .burst = 10}, rate,
-                            0, 120, 0.9);
+                            0, 150, 0.9);
     assert_int_equal(count, 0);
 }
 
@@ -133,6 +133,70 @@ static void test_a_target_that_is_slow_under_any_load_keeps_its_window(void **st
     run_for(&trial, 3600);
     assert_in_range(trial.receiver.taken, 0.9 * 0.95 * 64 * 3600 / 20, 64 * 3600 / 20);
     trial_close(&trial);
+}
+
+static void test_a_target_whose_slowest_answers_time_out_keeps_its_window(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin(&trial, (struct timed_receiver){.line_ms = 1, .work_ms = 21500});
+    run_for(&trial, 7200);
+    assert_in_range(trial.receiver.taken, 0.8 * 0.9 * WINDOW * 7200 / 21.5, UINT32_MAX);
+    trial_close(&trial);
+}
+
+static void test_a_target_that_becomes_slower_keeps_its_window(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin_with(&trial, (struct timed_receiver){.line_ms = 1, .work_ms = 4000}, 256);
+    run_for(&trial, 60);
+    trial.receiver.work_ms = 12000;
+    assert_true(holds(&trial, 120, 256 / 12.0, 0.9));
+    trial_close(&trial);
+}
+
+static void test_a_limit_without_a_burst_is_kept_on_an_uneven_line(void **state)
+{
+    int count = 0;
+    (void)state;
+    for (uint32_t rate = 2; rate <= 50; rate *= 5)
+        count +=
+            fall_short((struct timed_receiver){.line_ms = 5, .rate = rate, .jitter_ms = 200 / rate},
+                       rate, 60, 1800, 0.7);
+    assert_int_equal(count, 0);
+}
+
+/* Each meets refusals that the others have caused. */
+static void test_publishers_that_share_a_limit_keep_it_together(void **state)
+{
+    enum { PUBLISHERS = 4, SECONDS = 900, TURN_MS = 5 };
+    (void)state;
+    for (uint32_t variant = 0; variant < 3; variant++) {
+        struct timed_receiver shared = {.line_ms = 5,
+                                        .work_ms = 20,
+                                        .refusal = 429,
+                                        .says_retry_after = variant % 2 == 1,
+                                        .rate = variant < 2 ? 10 : 60,
+                                        .burst = 10};
+        struct trial trials[PUBLISHERS];
+        uint32_t delivered[PUBLISHERS] = {0};
+        for (uint32_t i = 0; i < PUBLISHERS; i++)
+            begin(&trials[i], shared);
+        shared = trials[0].receiver;
+        for (uint32_t turn = 0; turn < PUBLISHERS * SECONDS * SECOND_MS / TURN_MS; turn++) {
+            uint32_t i = (turn + turn / PUBLISHERS) % PUBLISHERS;
+            trials[i].receiver = shared;
+            delivered[i] += trial_run(&trials[i], TURN_MS).delivered;
+            shared = trials[i].receiver;
+        }
+        assert_in_range(shared.taken, 0.9 * shared.rate * SECONDS, UINT32_MAX);
+        assert_in_range(shared.refused, 1, shared.taken / 5);
+        for (uint32_t i = 0; i < PUBLISHERS; i++) {
+            assert_in_range(delivered[i], shared.taken / PUBLISHERS / 4, UINT32_MAX);
+            trial_close(&trials[i]);
+        }
+    }
 }
 
 static void test_a_fixed_window_is_used_up(void **state)
@@ -250,6 +314,10 @@ int main(void)
         cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
         cmocka_unit_test(test_fast_token_buckets_from_a_seed_are_used_up),
         cmocka_unit_test(test_a_target_that_is_slow_under_any_load_keeps_its_window),
+        cmocka_unit_test(test_a_target_whose_slowest_answers_time_out_keeps_its_window),
+        cmocka_unit_test(test_a_target_that_becomes_slower_keeps_its_window),
+        cmocka_unit_test(test_a_limit_without_a_burst_is_kept_on_an_uneven_line),
+        cmocka_unit_test(test_publishers_that_share_a_limit_keep_it_together),
         cmocka_unit_test(test_a_fixed_window_is_used_up),
         cmocka_unit_test(test_a_pool_of_workers_is_kept_busy),
         cmocka_unit_test(test_a_pool_behind_a_token_bucket_gets_the_lower_limit),

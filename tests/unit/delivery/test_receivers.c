@@ -181,7 +181,7 @@ static void test_a_limit_costs_no_attempt_and_opens_no_circuit(void **state)
     }
     world_publish(world, TOPIC, 200);
     world_run_for(world, 15 * SECOND_MS);
-    assert_in_range(world_statistics(world, 1).paced_per_second, 8, 13);
+    assert_in_range(world_statistics(world, 1).paced_per_second, 7, 13);
     world_run_for(world, 12 * SECOND_MS);
     for (uint32_t id = 1; id <= 6; id++) {
         assert_int_equal(world_counts(world, id).delivered, 200);

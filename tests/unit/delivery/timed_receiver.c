@@ -8,6 +8,9 @@ static uint64_t take_token(struct timed_receiver *receiver, uint64_t now_ms)
 {
     if (receiver->rate == 0)
         return 0;
+    if (receiver->jitter_ms != 0)
+        now_ms += random_next(&receiver->random) % receiver->jitter_ms;
+    now_ms = now_ms > receiver->owed_ms ? now_ms : receiver->owed_ms;
     receiver->owed -= receiver->rate * (double)(now_ms - receiver->owed_ms) / 1000;
     receiver->owed = receiver->owed < 0 ? 0 : receiver->owed;
     receiver->owed_ms = now_ms;

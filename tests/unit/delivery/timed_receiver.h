@@ -11,6 +11,7 @@ enum { TIMED_WORKERS_MAX = 16, TIMED_PLACES_MAX = 64, TIMED_ENDLESS = 9999 };
 struct timed_receiver {
     uint32_t line_ms; /* There and back; at least 1. */
     uint32_t work_ms;
+    uint32_t jitter_ms;  /* A request reaches the token bucket up to so much later. */
     uint32_t timeout_ms; /* Of the sender. */
     uint16_t refusal;    /* The status beyond a limit. */
     bool says_retry_after;

@@ -319,7 +319,7 @@ static void report(struct trial *trial, struct trial_event answer)
     mutate(trial, was_open);
     trial->counts.throttled += controller_throttles(controller, &trial->pipeline->options);
     if (trial->traces && trial->mutant != TRIAL_NO_PACE)
-        printf("%.3f: %u after %u ms; base %.2f, knee %.1f, trust %d, wait %.0f, window %u%s\n",
+        printf("%.3f: %u after %u ms; base %.2f, knee %.1f, trust %.0f, wait %.0f, window %u%s\n",
                (double)trial->now_ms / 1000, attempt.status, attempt.duration_ms,
                controller->pace.base, (controller->pace.knee_ms - (double)trial->now_ms) / 1000,
                controller->pace.trust, controller->pace.wait_ms, controller->window.size,
