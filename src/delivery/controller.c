@@ -201,10 +201,12 @@ static void refuse(struct controller *controller, const struct sample *sample)
         pace_overlook(&controller->pace, sample->result->rest);
     /* Refusals in a row have the same requests in flight, whatever their cause. */
     double rate = controller->last_succeeded ? pace_rate_to_explain(&controller->pace, request) : 0;
-    if ((controller->waits_alone &&
-         (sample->is_only || pace_is_calm(&controller->pace, sample->now_ms))) ||
-        window_refused(&controller->window, window_limits_of(sample->options), request, rate,
-                       sample->now_ms))
+    bool is_its_own =
+        sample->is_only
+            ? controller->waits_alone || is_refused_alone(controller, sample)
+            : controller->waits_alone && pace_is_calm(&controller->pace, sample->now_ms);
+    if (is_its_own || window_refused(&controller->window, window_limits_of(sample->options),
+                                     request, rate, sample->now_ms))
         pace_overlook(&controller->pace, 1);
     else
         pace_refused(&controller->pace, request, sample->now_ms);

@@ -213,9 +213,11 @@ void pace_refused(struct pace *pace, const struct paced_request *request, uint64
     struct run run = run_until(pace, request);
     /* What was sent before the last reaction is no reason for another. */
     bool is_news = request->sent_ms > pace->refused_ms;
-    /* It may belong to the end of the run before. */
-    pace->first =
-        !is_news && request->sent_ms <= pace->run_ms ? run_end(pace, request) : pace->first + 1;
+    if (!is_news && request->sent_ms <= pace->run_ms) { /* It belongs to the run before. */
+        pace->first = run_end(pace, request);
+        return;
+    }
+    pace->first++;
     if (pace->base == 0 && (is_news || !pace_backs_off(pace)))
         back_off(pace, request);
     if (!is_news)
@@ -248,9 +250,7 @@ void pace_succeeded(struct pace *pace, const struct paced_request *request, uint
 
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request)
 {
-    bool is_expected = is_on_ramp(pace, request->sent_ms);
-    /* A limit without a burst refuses the second of two requests too, except during the hold. */
-    if (request->older <= 1 && (pace->base == 0 || is_expected))
-        return 0;
-    return pace->proven * (is_expected ? 1.1 : 0.8);
+    /* On the ramp the pace expects a refusal itself. A single worker needs no rate to be known. */
+    return fmax(pace->proven * (is_on_ramp(pace, request->sent_ms) ? 1.1 : 0.8),
+                request->older == 1 ? RATE_MIN : 0);
 }

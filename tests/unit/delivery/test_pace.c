@@ -220,6 +220,33 @@ static void test_a_pool_of_workers_is_kept_busy(void **state)
     assert_int_equal(count, 0);
 }
 
+static void test_a_single_worker_without_a_queue_is_found_soon(void **state)
+{
+    int count = 0;
+    (void)state;
+    for (uint32_t work_ms = 100; work_ms <= 900; work_ms *= 3)
+        count += fall_short((struct timed_receiver){.line_ms = 1, .work_ms = work_ms, .workers = 1},
+                            1000.0 / work_ms, 90, 120, 0.9);
+    assert_int_equal(count, 0);
+}
+
+static void test_the_pauses_of_one_message_leave_no_throttle_behind(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin(&trial, (struct timed_receiver){.line_ms = 10,
+                                          .work_ms = 40,
+                                          .rejection = 429,
+                                          .poison_upto = 1,
+                                          .says_retry_after = true,
+                                          .pause_seconds = 10});
+    trial.publish_ms = 100;
+    run_for(&trial, 33);
+    run_for(&trial, 60);
+    assert_in_range(trial.counts.waited_ms, 0, 100);
+    trial_close(&trial);
+}
+
 static void test_a_pool_behind_a_token_bucket_gets_the_lower_limit(void **state)
 {
     struct timed_receiver both = {
@@ -320,6 +347,8 @@ int main(void)
         cmocka_unit_test(test_publishers_that_share_a_limit_keep_it_together),
         cmocka_unit_test(test_a_fixed_window_is_used_up),
         cmocka_unit_test(test_a_pool_of_workers_is_kept_busy),
+        cmocka_unit_test(test_a_single_worker_without_a_queue_is_found_soon),
+        cmocka_unit_test(test_the_pauses_of_one_message_leave_no_throttle_behind),
         cmocka_unit_test(test_a_pool_behind_a_token_bucket_gets_the_lower_limit),
         cmocka_unit_test(test_a_long_queue_stops_timing_out),
         cmocka_unit_test(test_refusals_that_ignore_the_rate_do_not_stop_it),
