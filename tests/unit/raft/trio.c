@@ -76,7 +76,7 @@ static void on_failed(void *context, const struct error *error)
 
 /* --- Beginning and end -------------------------------------------------- */
 
-/* Taken from the kernel and given back: free for the moment of a test. */
+/* The port stays bound, so that no other program gets it while the member is stopped. */
 static void choose_address(struct trio_member *member)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -86,17 +86,9 @@ static void choose_address(struct trio_member *member)
     assert_true(file >= 0);
     assert_int_equal(bind(file, (struct sockaddr *)&address, length), 0);
     assert_int_equal(getsockname(file, (struct sockaddr *)&address, &length), 0);
-    close(file);
+    assert_int_equal(setsockopt(file, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    member->reservation = file;
     snprintf(member->address, sizeof member->address, "127.0.0.1:%u", ntohs(address.sin_port));
-}
-
-/* The kernel may offer a port again that nobody listens on yet. */
-static bool is_taken(const struct trio_member *member)
-{
-    for (unsigned i = 0; i < member->number; i++)
-        if (strcmp(member->trio->members[i].address, member->address) == 0)
-            return true;
-    return false;
 }
 
 void trio_init(struct trio *trio)
@@ -110,9 +102,7 @@ void trio_init(struct trio *trio)
         /* In memory: a leader whose disk stalls gives way, and other programs' writes must not make
          * one of these do so. */
         assert_true(temporary_directory(member->directory, sizeof member->directory));
-        do
-            choose_address(member);
-        while (is_taken(member));
+        choose_address(member);
         trio->addresses[i] = (struct cluster_address){.node_id = i + 1, .address = member->address};
     }
     trio->options = (struct cluster_options){
@@ -188,8 +178,10 @@ void trio_close(struct trio *trio)
             trio_stop(trio, i);
     uv_run(&trio->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&trio->loop), 0);
-    for (unsigned i = 0; i < TRIO; i++)
+    for (unsigned i = 0; i < TRIO; i++) {
         shell_remove_directory(trio->members[i].directory);
+        close(trio->members[i].reservation);
+    }
 }
 
 /* --- Running ------------------------------------------------------------ */

@@ -18,6 +18,7 @@ struct trio_member {
     struct cluster *cluster; /* NULL: down. */
     char directory[256];
     char address[32];
+    int reservation; /* A socket that holds its port. */
     bool closed;
     uint64_t leading_term;
     unsigned leadings;
