@@ -135,8 +135,9 @@ static double guess_limit(const struct pace *pace, const struct paced_request *r
 static void end_ramp(struct pace *pace, struct run run, double limit)
 {
     if (run.ms >= HOLD_MS) {
+        /* Random refusals would have let the ramp go on. */
         bool is_expected = run.rate < 1.15 * pace->proven;
-        pace->trust = is_expected ? pace->trust + 1 + run.taken / (2 * MANY)
+        pace->trust = is_expected ? pace->trust + 1 + fmin(run.taken / (2 * MANY), 2)
                                   : fmin(pace->trust, TRUST_LOW + pace->trust / 4);
         pace->burst /= 2;
         /* The next hold follows a pause too, so this base will hold again. */
@@ -148,6 +149,7 @@ static void end_ramp(struct pace *pace, struct run run, double limit)
 
 static void end_hold(struct pace *pace, struct run run, double limit)
 {
+    /* The end of a quota may have come early in the run that proved the rate. */
     double shortfall =
         fmin(fdim(pace->proven * run.busy_ms, 1000 * (run.taken + 1)) / HOLD_MS, pace->proven / 8);
     /* So few refusals cost nothing, and may have another cause beside the limit. */
@@ -162,7 +164,9 @@ static void end_hold(struct pace *pace, struct run run, double limit)
 static void refuse_paced(struct pace *pace, const struct paced_request *request, struct run run)
 {
     if (run.taken <= 0) {
-        pace->base = sqrt(pace->base * pace->proven);
+        /* A long wait means that a quota is used up, which a lower rate does not help. */
+        if (pace->wait_ms < 500 + 2000 / pace->base)
+            pace->base = sqrt(pace->base * pace->proven);
         pace->wait_ms = fmin(fmax(2 * pace->wait_ms, 1000 / pace->base), RAMP_MS);
         pace->knee_ms = (double)pace->refused_ms + request->pause_ms + HOLD_MS + RAMP_MS;
         return;
@@ -171,10 +175,11 @@ static void refuse_paced(struct pace *pace, const struct paced_request *request,
         end_ramp(pace, run, guess_limit(pace, request, run));
     else
         end_hold(pace, run, guess_limit(pace, request, run));
-    /* A hold of a few requests may pass by chance. */
-    pace->trust = fmin(pace->trust, fmin(TRUST_LOW * (1 + pace->proven), TRUST_MAX));
+    /* A hold of a few requests may pass by chance. And long pauses make a wrong search costly. */
+    double cost = fmin(fmax(request->pause_ms / 1000.0, 1), 3);
+    pace->trust = fmin(pace->trust, fmin(TRUST_LOW * (1 + pace->proven / cost), TRUST_MAX / cost));
     pace->wait_ms = 0;
-    begin_run(pace, request, pace->base == 0 ? REST_MS : HOLD_MS + RAMP_MS);
+    begin_run(pace, request, pace->base == 0 ? cost * REST_MS : HOLD_MS + RAMP_MS);
 }
 
 static void refuse_free(struct pace *pace, const struct paced_request *request, struct run run)
@@ -183,13 +188,13 @@ static void refuse_free(struct pace *pace, const struct paced_request *request, 
     bool rests = (double)pace->refused_ms < pace->knee_ms;
     /* A rest ends early if most requests are refused, or if it delivers far less than the pace did. */
     bool is_worse = is_shown || (run.busy_ms > request->pause_ms && 8 * run.rate < pace->proven);
-    if (pace->run_ms == 0 || run.busy_ms > 2 * REST_MS) {
+    if (pace->run_ms == 0 || (double)request->sent_ms > pace->knee_ms + REST_MS) {
         begin_run(pace, request, 0); /* The first refusal only begins the count. */
     } else if (run.ms >= 1000 && run.taken > (is_shown ? 3 : 8) && (!rests || is_worse)) {
         pace->proven = fmax(run.rate, RATE_MIN);
         pace->base = fmax(pace->proven, CUT * 1000 * run.taken / run.ms);
         pace->burst = fmax(0.5, pace->base * request->pause_ms / 1000);
-        pace->trust = rests || is_shown ? TRUST_MAX : TRUST_FIRST;
+        pace->trust = is_shown ? TRUST_MAX : rests ? TRUST_LOW : TRUST_FIRST;
         pace->wait_ms = 0;
         begin_run(pace, request, 0);
     }
@@ -250,6 +255,9 @@ void pace_succeeded(struct pace *pace, const struct paced_request *request, uint
 
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request)
 {
+    /* A limit without a burst also takes only one of the requests that follow a pause. */
+    if (pace->base == 0 && request->older <= 1 && request->pause_ms != 0)
+        return 0;
     /* On the ramp the pace expects a refusal itself. A single worker needs no rate to be known. */
     return fmax(pace->proven * (is_on_ramp(pace, request->sent_ms) ? 1.1 : 0.8),
                 request->older == 1 ? RATE_MIN : 0);

@@ -7,7 +7,7 @@
  *     FREE ---------> RAMP <===============> HOLD ---. refused: a lower rate, and less trust
  *      ^               |         18 seconds    | ^---'
  *      |    no refusal |                       |
- *      `---------------'-----------------------' no trust is left: a *rest* of five minutes
+ *      `---------------'-----------------------' no trust is left: a *rest* of some minutes
  *
  * The rate is a base, plus a part that doubles each second and equals the base at the *knee*. So no
  * throttle outlasts its cause. A real limit refuses on the ramp; refusals that ignore the load also

@@ -104,6 +104,8 @@ bool window_refused(struct window *window, struct window_limits limits,
     bool was_pool = window->votes >= VOTES;
     if (rate != 0 || (was_pool && (request->older < window->pool || now_ms >= window->hold_ms)))
         vote(window, request, rate);
+    else if (!was_pool && window->pool == 1 && request->older != 1)
+        window->votes = 0; /* Nothing would correct a wrong pool of one. */
     if (window->votes >= VOTES) {
         window->hold_ms = now_ms + HOLD_MS;
         window->size = least(window_size(window, limits), window->pool);

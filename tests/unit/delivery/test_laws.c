@@ -222,16 +222,20 @@ static void check_no_harm(struct run *run)
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;
+    uint32_t pauses = 0;
     for (int i = 0; i < PERIODS && (i == 0 || delivered < least); i++) {
         struct trial_counts counts = run_for(run, phase_ms(run));
         least += share * served(run, trial_run(&unpaced, phase_ms(run)));
         delivered += served(run, counts);
+        pauses += run->trouble == FLAKY && run->receiver.says_retry_after ? counts.refused : 0;
         throttled += i > 0 ? counts.throttled : 0;
     }
     trial_close(&unpaced);
-    /* Poison blocks other keys in each of the two, which is no matter of the throttle. */
+    /* Both runs vary with their number of pauses. Poison blocks other keys in each of the two, which is no matter of the throttle. */
     if (throttled > 0 || run->trouble != POISON || run->options.ordering == ORDERING_NONE)
-        expect_at_most(run, HARM, least - sqrt(least), delivered);
+        expect_at_most(run, HARM,
+                       least - fmax(sqrt(least), pauses > 100 ? least / sqrt(pauses) : 0),
+                       delivered);
 }
 
 static void check_diagnosis(struct run *run)
