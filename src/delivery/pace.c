@@ -10,7 +10,7 @@ enum {
     MANY = 12,       /* So many requests say something. */
     TRUST_FIRST = 2,
     TRUST_LOW = 6,
-    TRUST_MAX = 40,
+    TRUST_MAX = 40,         /* Also after the target has refused most requests without a limit. */
     RATE_MAX = 1000 * 1000, /* It limits nothing. */
 };
 
@@ -200,6 +200,14 @@ static void refuse_free(struct pace *pace, const struct paced_request *request, 
     }
 }
 
+/* A limit that shows itself again is measured at a few times the last rate. A flood would take
+ * all from those who share it. */
+static double least_wait_ms(const struct pace *pace, uint64_t now_ms)
+{
+    bool measures = pace->trust == TRUST_MAX && now_ms < pace->run_ms + 2000;
+    return measures && (double)now_ms < pace->knee_ms ? 1000 / (pace->proven + 2) : 0;
+}
+
 /* The wait begins so small that it matters only after many more refusals than successes, which show
  * a limit. */
 static void back_off(struct pace *pace, const struct paced_request *request)
@@ -207,8 +215,9 @@ static void back_off(struct pace *pace, const struct paced_request *request)
     pace->wait_ms = fmax(2 * pace->wait_ms, exp2(-(double)MANY - request->others));
     if (!pace_backs_off(pace))
         return;
-    pace->wait_ms = fmin(fmax(pace->wait_ms, request->duration_ms), RAMP_MS);
     pace->trust = TRUST_MAX;
+    double least_ms = fmax(request->duration_ms, least_wait_ms(pace, request->sent_ms));
+    pace->wait_ms = fmin(fmax(pace->wait_ms, least_ms), RAMP_MS);
 }
 
 /* ---- Results ---- */
@@ -249,7 +258,7 @@ void pace_succeeded(struct pace *pace, const struct paced_request *request, uint
     if (request->sent_ms < (pace->base != 0 ? pace->refused_ms : pace->run_ms))
         return;
     pace->knee_ms -= 1000 * advance(pace, request);
-    pace->wait_ms = pace->base == 0 ? pace->wait_ms / 4 : 0;
+    pace->wait_ms = pace->base == 0 ? fmax(pace->wait_ms / 4, least_wait_ms(pace, now_ms)) : 0;
     pace->next_ms = fmin(pace->next_ms, next_after(pace, (double)now_ms, now_ms));
 }
 

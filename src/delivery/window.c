@@ -40,7 +40,7 @@ static bool nears_timeout(const struct window *window, struct window_limits limi
     double ms = fmax(request->duration_ms, window->latency_ms);
     double growth = fdim(size, limits.request) / fmax(request->ahead, limits.request);
     /* Until a request has timed out, a long wait may just be the target's usual one. */
-    if (window->timeout_ms == 0 && ms * growth < 0.75 * timeout_ms)
+    if (window->timeout_ms == 0 && ms * growth < 0.65 * timeout_ms)
         return false;
     return (ms - window->alone_ms) * growth > (timeout_ms - window->alone_ms) / 2;
 }

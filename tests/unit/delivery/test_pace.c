@@ -170,14 +170,14 @@ static void test_a_limit_without_a_burst_is_kept_on_an_uneven_line(void **state)
 /* Each meets refusals that the others have caused. */
 static void test_publishers_that_share_a_limit_keep_it_together(void **state)
 {
-    enum { PUBLISHERS = 4, SECONDS = 900, TURN_MS = 5 };
+    enum { PUBLISHERS = 4, SECONDS = 600, TURN_MS = 5 };
     (void)state;
-    for (uint32_t variant = 0; variant < 3; variant++) {
+    for (uint32_t variant = 0; variant < 6; variant++) {
         struct timed_receiver shared = {.line_ms = 5,
                                         .work_ms = 20,
                                         .refusal = 429,
-                                        .says_retry_after = variant % 2 == 1,
-                                        .rate = variant < 2 ? 10 : 60,
+                                        .says_retry_after = variant == 0,
+                                        .rate = 10 + 10 * variant,
                                         .burst = 10};
         struct trial trials[PUBLISHERS];
         uint32_t delivered[PUBLISHERS] = {0};
