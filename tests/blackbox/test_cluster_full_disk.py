@@ -127,7 +127,7 @@ def test_a_member_without_room_rebuilds_the_one_that_it_needs_for_a_majority(
     away.start(wait=False)
     away.wait_log("it is rebuilt from another member")
     receiver.up()
-    receiver.wait_messages(taken)
+    receiver.wait_messages(taken, timeout=240)  # The snapshot has 350 MB, and the disk is shared.
     cluster.wait_agreement()
 
 
