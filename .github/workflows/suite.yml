@@ -34,7 +34,7 @@ jobs:
       - run: ${{ inputs.command }}
       # Also of a green run, which may have had a flaky test.
       - if: always()
-        run: echo "NAME=$(printf %s "$COMMAND" | tr -cs a-z -)" >>"$GITHUB_ENV"
+        run: echo "NAME=$(printf %s "$COMMAND" | tr -cs '[:lower:]' -)" >>"$GITHUB_ENV"
         env:
           COMMAND: ${{ inputs.command }}
       - if: always()
