@@ -54,7 +54,8 @@ static void note_latency(struct window *window, struct window_limits limits,
         window->first_ms = ms > window->first_ms ? ms : (3 * window->first_ms + ms) / 4;
     if (request->ahead == 0)
         window->alone_ms = ms;
-    window->alone_ms = least(window->alone_ms, 2 * window->latency_ms);
+    if (window->timeout_ms != 0) /* It may have waited behind requests that had timed out. */
+        window->alone_ms = least(window->alone_ms, 2 * window->latency_ms);
     if (ms > window->timeout_ms)
         window->timeout_ms = 0;
 }

@@ -145,6 +145,20 @@ static void test_a_target_whose_slowest_answers_time_out_keeps_its_window(void *
     trial_close(&trial);
 }
 
+static void test_some_quick_answers_of_a_slow_target_are_no_sign_of_a_queue(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin_with(&trial, (struct timed_receiver){.line_ms = 18000, .work_ms = 2000}, 256);
+    run_for(&trial, 20);
+    trial.receiver.line_ms = 1;
+    run_for(&trial, 1);
+    trial.receiver.line_ms = 18000;
+    run_for(&trial, 100);
+    assert_true(holds(&trial, 200, 256 / 20.0, 0.9));
+    trial_close(&trial);
+}
+
 static void test_a_target_that_becomes_slower_keeps_its_window(void **state)
 {
     struct trial trial;
@@ -342,6 +356,7 @@ int main(void)
         cmocka_unit_test(test_fast_token_buckets_from_a_seed_are_used_up),
         cmocka_unit_test(test_a_target_that_is_slow_under_any_load_keeps_its_window),
         cmocka_unit_test(test_a_target_whose_slowest_answers_time_out_keeps_its_window),
+        cmocka_unit_test(test_some_quick_answers_of_a_slow_target_are_no_sign_of_a_queue),
         cmocka_unit_test(test_a_target_that_becomes_slower_keeps_its_window),
         cmocka_unit_test(test_a_limit_without_a_burst_is_kept_on_an_uneven_line),
         cmocka_unit_test(test_publishers_that_share_a_limit_keep_it_together),
