@@ -191,7 +191,8 @@ test('what was typed outlasts the session', async (t) => {
     await page.getByLabel('Name').fill('outlasts')
     await page.getByLabel('Origin host').fill('shop.example.com')
     await page.context().clearCookies()
-    await press(page, 'Create topic')
+    // A poll may have opened the dialog already, which covers the button.
+    await page.getByRole('button', { name: 'Create topic', exact: true }).dispatchEvent('click')
     const dialog = page.getByRole('dialog', { name: 'Sign in again' })
     await dialog.getByLabel('Token').fill(tokens.operate)
     await dialog.getByRole('button', { name: 'Sign in' }).click()
