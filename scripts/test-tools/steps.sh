@@ -147,7 +147,7 @@ node_tests() { # $1: the files, then arguments of node
     remember node_tests "$1"
     # shellcheck disable=SC2086 # A list.
     POSTOFFICE_BINARY=$PWD/build-release/postoffice shaken "${alone[@]}" \
-        node --test --test-reporter=spec --test-reporter-destination=stdout \
+        timeout --foreground --verbose 30m node --test --test-reporter=spec --test-reporter-destination=stdout \
         --test-reporter=tap --test-reporter-destination="$report.tap" "${@:2}" $1
 }
 

@@ -6,4 +6,11 @@ import { readdirSync } from 'node:fs'
 
 const alone = ['access.test.mjs', 'outages.test.mjs', 'size.test.mjs']
 const files = readdirSync(new URL('.', import.meta.url)).filter((name) => name.endsWith('.test.mjs'))
-for (const name of files.sort()) if (!alone.includes(name)) await import(`./${name}`)
+const imports = files
+    .filter((name) => !alone.includes(name))
+    .sort()
+    .map((name) => `import ${JSON.stringify(new URL(name, import.meta.url))};`)
+
+// One import, so that all tests are known at once. Node runs the last hook of world.mjs when it has
+// no test left, which under --test-name-pattern is after the first file: nothing would end the cluster.
+await import(`data:text/javascript,${encodeURIComponent(imports.join(''))}`)
