@@ -130,6 +130,9 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
             leadership->decided_ms = applied->time_ms;
         scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
     }
+    if (applied->type == COMMAND_RELEASE &&
+        (result->code == ERR_BUSY || result->count == RELEASE_ALL_MAX))
+        scheduler_overdue(leadership->scheduler, (uint32_t)result->id, applied->time_ms);
     if (result->code != 0) {
         if (applied->type == COMMAND_GRANT && result->position != 0)
             scheduler_passed(leadership->scheduler, (uint32_t)result->id, result->position);

@@ -62,6 +62,9 @@ void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_
 /* Returns whether a message that is published now might get its position before scheduled ones that
  * are due, and a publisher keeps an order. If so, the caller must release them. */
 bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms);
+/* Lets new messages overtake until those that were due by then are released: they are too many for
+ * one entry. */
+void scheduler_overdue(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms);
 /* Scheduled messages of the topic got positions, up to this one. They are read from the store. */
 void scheduler_released(struct scheduler *scheduler, uint32_t topic_id, uint64_t last_position);
 /* A user retried or discarded messages of this publisher; 0: of all. */

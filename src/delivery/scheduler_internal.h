@@ -37,8 +37,9 @@ struct delivery_topic {
     uint64_t last_position;
     struct cached_topic cached;
     LIST_HEAD(, delivery_publisher) publishers;
-    uint64_t overtaken_ms;          /* When scheduler_would_overtake() last looked. */
-    uint32_t readers;               /* Publishers with `reads` set. */
+    uint64_t overtaken_ms; /* When scheduler_would_overtake() last looked. */
+    uint64_t overdue_ms;   /* Too many messages were due by then, and some are left; 0: none. */
+    uint32_t readers;      /* Publishers with `reads` set. */
     struct fifo waits_for_messages; /* Publishers to step on the next one. */
 };
 

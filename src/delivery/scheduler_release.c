@@ -19,13 +19,20 @@ bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, ui
         return false;
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     const struct delivery_publisher *publisher;
-    if (topic == NULL || topic->overtaken_ms == now_ms)
+    if (topic == NULL || topic->overtaken_ms == now_ms || topic->overdue_ms != 0)
         return false;
     topic->overtaken_ms = now_ms;
     LIST_FOREACH(publisher, &topic->publishers, link)
     if (pipeline_options(publisher->pipeline)->ordering != ORDERING_NONE)
         return true;
     return false;
+}
+
+void scheduler_overdue(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms)
+{
+    struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
+    if (topic != NULL)
+        topic->overdue_ms = due_ms;
 }
 
 /* Reads the schedule of one topic, or (count above 1) a page of the schedules behind a topic. */
@@ -47,6 +54,9 @@ static void take_one(struct scheduler *scheduler, const struct delivery_read *re
         due_ms = now_ms + RELEASE_RETRY_MS; /* Releasing nothing does no harm. */
     else if (read->schedule_count > 0 && read->schedules[0].topic_id == read->topic_id)
         due_ms = read->schedules[0].first_due_ms;
+    struct delivery_topic *topic = table_get(&scheduler->topics, read->topic_id);
+    if (topic != NULL && (due_ms == 0 || due_ms > topic->overdue_ms))
+        topic->overdue_ms = 0;
     releases_known(&scheduler->releases, read->topic_id, due_ms);
 }
 

@@ -24,7 +24,8 @@ enum { PURGE, REPLAY, RETENTION, JOBS };
 
 struct waking {
     uint32_t topic_id;
-    uint32_t room_bytes; /* 0: it is not about the topic's limit. */
+    enum { WAKING_CHANGED, WAKING_FULL } reason;
+    uint32_t room_bytes;
 };
 
 struct maintenance {
@@ -52,13 +53,14 @@ static void prepare_retention(void *context, struct maintenance_step *step)
         maintenance->full_until_ms = step->monotonic_ms + FULL_MS;
     retention->disk_full = step->monotonic_ms < maintenance->full_until_ms;
     retention->clock_wrong = !leadership_trusts_clock(parts->leadership, step->now_ms);
-    while (maintenance->waking_count > 0) {
-        struct waking waking = maintenance->wakings[--maintenance->waking_count];
-        if (waking.room_bytes != 0)
+    for (uint32_t i = 0; i < maintenance->waking_count; i++) {
+        struct waking waking = maintenance->wakings[i];
+        if (waking.reason == WAKING_FULL)
             retention_wake_full(retention, waking.topic_id, waking.room_bytes);
         else
             retention_wake(retention, waking.topic_id);
     }
+    maintenance->waking_count = 0;
     step->retention = retention;
 }
 
@@ -94,9 +96,8 @@ void maintenance_stop(struct maintenance *maintenance)
 
 /* ---- Applied commands ---- */
 
-static void note_topic(struct maintenance *maintenance, uint32_t topic_id, uint32_t room_bytes)
+static void note_topic(struct maintenance *maintenance, struct waking waking)
 {
-    const struct waking waking = {topic_id, room_bytes};
     uint32_t count = maintenance->waking_count;
     if (count < WAKINGS_MAX &&
         (count == 0 || memcmp(&maintenance->wakings[count - 1], &waking, sizeof waking) != 0))
@@ -142,7 +143,7 @@ static void on_full(struct maintenance *maintenance, const struct command_result
         return;
     if (result->code != 0)
         maintenance->refused_ms = now_ms;
-    note_topic(maintenance, result->topic_id, result->room_bytes);
+    note_topic(maintenance, (struct waking){result->topic_id, WAKING_FULL, result->room_bytes});
     maintenance_job_wake(maintenance->jobs[RETENTION]);
 }
 
@@ -153,11 +154,11 @@ void maintenance_applied(struct maintenance *maintenance, const struct applied *
         maintenance_job_wake(maintenance->jobs[PURGE]);
     else if (applied->type == COMMAND_REPLAY_START)
         maintenance_job_wake(maintenance->jobs[REPLAY]);
-    else if (applied->result->room_bytes != 0)
+    else if (applied->result->room_bytes != 0 || applied->result->filled)
         on_full(maintenance, applied->result);
     if (topic_id == 0)
         return;
-    note_topic(maintenance, topic_id, 0);
+    note_topic(maintenance, (struct waking){.topic_id = topic_id, .reason = WAKING_CHANGED});
     maintenance_job_wake(maintenance->jobs[RETENTION]);
 }
 

@@ -8,7 +8,7 @@ enum {
     /* Topics of one step. Those that share runs of messages should share a step, too: a run that
      * loses most of its messages is written again. */
     STEP_TOPICS = 256,
-    STEP_SKIPPED = BOUND_READ_RECORDS,
+    STEP_WORK = BOUND_READ_RECORDS,
     /* A sweep rests a hundred times as long as it took, as does a task: a topic takes some 15
      * microseconds, and a delivery that is skipped 0.6. */
     SWEEP_US_PER_TOPIC = 1500,
@@ -26,6 +26,8 @@ enum task_state { TASK_IDLE, TASK_RUNNING, TASK_RESTING };
 struct task {
     enum task_state state;
     bool again; /* It was woken while it ran. */
+    bool drops; /* This pass has dropped messages. */
+    bool tired; /* It rests because it has skipped much, or has failed. */
     /* Where its next scan begins. */
     uint32_t publisher_id;
     uint64_t position;
@@ -50,7 +52,7 @@ struct scan {
     struct error *error;
     uint32_t topics;
     uint32_t messages;
-    uint64_t skipped;
+    uint64_t work; /* Rows that are looked up. */
     uint64_t bytes;
 };
 
@@ -87,14 +89,15 @@ void retention_wake(struct retention *retention, uint32_t topic_id)
         task_wake(&tasks->tasks[kind]);
 }
 
-/* A task that rests knows that the topic is full. */
 void retention_wake_full(struct retention *retention, uint32_t topic_id, uint64_t room_bytes)
 {
     struct topic_tasks *tasks = tasks_of(retention, topic_id);
-    if (room_bytes > tasks->room_bytes)
+    /* A request that has filled the topic may be the one that wanted the room. */
+    if (room_bytes > tasks->room_bytes || room_bytes == 0)
         tasks->room_bytes = room_bytes;
-    if (tasks->tasks[TASK_EXCESS].state == TASK_IDLE)
-        task_wake(&tasks->tasks[TASK_EXCESS]);
+    struct task *task = &tasks->tasks[TASK_EXCESS];
+    if (task->state == TASK_IDLE || (task->state == TASK_RESTING && room_bytes > 0 && !task->tired))
+        task_wake(task);
 }
 
 /* ---- One scan of one task ---- */
@@ -116,7 +119,7 @@ static int scan_letters(struct scan *scan, const struct topic *topic, struct tas
         command_decision_step_encode(&scan->step->commands, COMMAND_DISCARD_STEP,
                                      scan->step->now_ms, &letters.step);
     scan->messages += letters.count;
-    scan->skipped += letters.skipped;
+    scan->work += letters.skipped;
     task->skipped += letters.skipped;
     task->publisher_id = letters.publisher_id;
     task->position = letters.position;
@@ -147,7 +150,8 @@ static int scan_messages(struct scan *scan, const struct topic *topic, enum expi
         command_expire_encode(&scan->step->commands, now_ms, &expire);
     scan->messages += found.count;
     scan->bytes += found.bytes;
-    scan->skipped += found.skipped;
+    scan->work += found.work;
+    task->drops |= found.drops;
     task->skipped += found.skipped;
     task->position = found.next;
     return rc;
@@ -184,7 +188,8 @@ static int task_scan(struct scan *scan, const struct topic *topic, struct topic_
     if (kind == TASK_LETTERS)
         return scan_letters(scan, topic, task);
     if (kind == TASK_EXCESS)
-        return scan_messages(scan, topic, EXPIRE_EXCESS, tasks->room_bytes, task);
+        return scan_messages(scan, topic, task->drops ? EXPIRE_DROPPING : EXPIRE_EXCESS,
+                             tasks->room_bytes, task);
     return scan_messages(scan, topic, kind == TASK_OLD ? EXPIRE_OLD : EXPIRE_DISCARDED, 0, task);
 }
 
@@ -215,8 +220,9 @@ static void task_end(struct scan *scan, const struct topic *topic, struct topic_
         due_ms = tasks->ripe_ms;
     if (kind == TASK_EXCESS)
         tasks->room_bytes = 0;
-    *task =
-        (struct task){.state = ms != 0 || task->again ? TASK_RESTING : TASK_IDLE, .due_ms = due_ms};
+    *task = (struct task){.state = ms != 0 || task->again ? TASK_RESTING : TASK_IDLE,
+                          .tired = task->skipped > STEP_WORK,
+                          .due_ms = due_ms};
 }
 
 /* Gives a task one scan, which begins a pass through the topic unless it runs. */
@@ -230,7 +236,8 @@ static int task_run(struct scan *scan, const struct topic *topic, struct topic_t
     task->state = TASK_RUNNING;
     int rc = task_scan(scan, topic, tasks, kind);
     if (rc != 0)
-        *task = (struct task){.state = TASK_RESTING, .due_ms = now_ms + FAILED_REST_MS};
+        *task =
+            (struct task){.state = TASK_RESTING, .tired = true, .due_ms = now_ms + FAILED_REST_MS};
     else if (task->position == 0 && task->publisher_id == 0)
         task_end(scan, topic, tasks, kind);
     return rc;
@@ -281,8 +288,8 @@ static int topic_run(struct scan *scan, const struct topic *topic, bool sweeps)
 /* Many topics share a step: each entry costs a sync of the log and a commit. */
 static bool has_room(const struct scan *scan)
 {
-    return scan->topics < STEP_TOPICS && scan->messages < EXPIRE_MAX &&
-           scan->skipped < STEP_SKIPPED && scan->bytes < BOUND_MAINTENANCE_BYTES;
+    return scan->topics < STEP_TOPICS && scan->messages < EXPIRE_MAX && scan->work < STEP_WORK &&
+           scan->bytes < BOUND_MAINTENANCE_BYTES;
 }
 
 static int sweep(struct scan *scan)

@@ -40,7 +40,8 @@ void retention_close(struct retention *retention);
 
 /* Ends the rest of a topic's tasks, because it may have more to remove than before. */
 void retention_wake(struct retention *retention, uint32_t topic_id);
-/* Does that only for the task that removes its excess. The topic wants room for so many bytes. */
+/* Does that only for the task that removes its excess. A refused request wants room for so many
+ * bytes; 0: a request has made the topic nearly full. */
 void retention_wake_full(struct retention *retention, uint32_t topic_id, uint64_t room_bytes);
 
 /* Finds the next step of `step->retention`. A topic whose scan fails rests, and the error is

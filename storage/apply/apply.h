@@ -65,20 +65,34 @@ int clock_put_leaps(struct store *store, const struct clock_leaps *leaps, struct
 void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair);
 
 /* Removes what the topic's `when_full` allows, so that so many bytes may fit its limit. Sets
- * `dropped` and `unparked` of the result. Writes the entry's messages: apply_expire.c. */
+ * `dropped`, `unparked`, `filled` and `room_bytes` of the result. Writes the entry's messages: apply_room.c. */
 int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
                     struct command_result *result, struct error *error);
-/* Removes up to EXPIRE_MAX messages, ascending by position, with all their rows. Their deliveries
- * must be settled or pending; pending ones count as filtered: apply_expire.c. */
+/* Does one step of that for EXPIRE. */
+int topic_remove_excess(struct store *store, struct topic_state *topic,
+                        const struct command_expire *command, struct command_result *result,
+                        struct error *error);
+/* Call this whenever a publisher may stop needing messages at these positions. */
+void topic_sweep_again(struct store *store, uint32_t topic_id, uint64_t from, uint64_t upto);
+
+/* Makes room as members below FEATURE_LEVEL_ROOM do: apply_expire.c. */
+int topic_make_room_unplanned(struct store *store, struct topic_state *topic, uint64_t bytes,
+                              struct command_result *result, struct error *error);
+/* Lists the topic's publishers in the command's arena. */
+struct expiry_publisher *
+topic_expiry_publishers(struct store *store, const struct topic_state *topic, uint32_t *ret_count);
+/* Removes up to EXPIRE_MAX messages, ascending by position, with all their rows. None may be open.
+ * With `drops` it discards the deliveries that are needed; without, there must be none. Other pending
+ * ones count as filtered. */
 struct expired;
 int topic_remove(struct store *store, struct topic_state *topic, const struct expired *messages,
-                 uint32_t count, struct command_result *result, struct error *error);
+                 uint32_t count, bool drops, struct command_result *result, struct error *error);
 
 /* Cancels a scheduled message, which gives it a position before it is due: apply_release.c. */
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position, struct error *error);
 /* Takes a message out of its topic's schedule. */
 int schedule_remove(struct store *store, struct topic_state *topic, uint64_t due_ms, uint64_t id,
-                    struct error *error);
+                    uint64_t bytes, struct error *error);
 
 /* Applies a command with `function` and stores its link's mark, or does neither: apply_link.c. */
 int link_apply(struct store *store, const struct command *command, apply_function *function,

@@ -215,6 +215,7 @@ static int discard(struct store *store, const struct subject *subject, int *ret_
     int rc = row_to_change(store, subject, &row, ret_code, error);
     if (*ret_code != 0)
         return 0;
+    topic_sweep_again(store, publisher->topic_id, subject->position, subject->position);
     if (rc == ERR_NOT_FOUND && subject->position >= publisher->progress.next) {
         publisher->progress.ahead++;
         return discard_new(store, subject, error);

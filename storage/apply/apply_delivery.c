@@ -274,8 +274,11 @@ static int grant_carry_out(struct store *store, struct publisher_state *publishe
     progress->next = grant->upto + 1;
     progress->passed += grant->examined;
     progress->ahead -= grant->discarded_count;
-    progress->filtered +=
+    uint32_t filtered =
         grant->examined - grant->open_count - grant->parked_count - grant->discarded_count;
+    progress->filtered += filtered;
+    if (filtered > 0)
+        topic_sweep_again(store, publisher->topic_id, grant->from, grant->upto);
     machine_touch_publisher(store, publisher);
     return rc;
 }

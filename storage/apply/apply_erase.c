@@ -30,9 +30,9 @@ static int remove_scheduled(struct store *store, struct topic_state *topic, uint
                             uint64_t id, struct error *error)
 {
     uint64_t bytes = 0;
-    int rc = schedule_remove(store, topic, due_ms, id, error);
+    int rc = messages_remove(store, &id, 1, &bytes, error);
     if (rc == 0)
-        rc = messages_remove(store, &id, 1, &bytes, error);
+        rc = schedule_remove(store, topic, due_ms, id, bytes, error);
     topic->row.bytes -= bytes < topic->row.bytes ? bytes : topic->row.bytes;
     return rc;
 }
@@ -50,7 +50,7 @@ static int remove_message(struct store *store, struct topic_state *topic, uint64
     const struct expired message = {
         .position = place.position, .id = id, .key = place.key, .cancelled = place.cancelled};
     rc = discard_everywhere(store, topic, &message, error);
-    return rc == 0 ? topic_remove(store, topic, &message, 1, result, error) : rc;
+    return rc == 0 ? topic_remove(store, topic, &message, 1, false, result, error) : rc;
 }
 
 /* These answers do not say which message they belong to, so all are dropped. */

@@ -29,48 +29,91 @@ static int filter_parked(struct store *store, struct publisher_state *publisher,
     return rc;
 }
 
+/* Returns whether the delivery awaits the filter, which excludes it: removing it is no loss. */
+static bool is_unwanted(struct store *store, struct publisher_state *publisher,
+                        const struct expired *message)
+{
+    const struct filter *filter = machine_filter(store, publisher);
+    bool awaits = message->position >= publisher->progress.next;
+    if (filter != NULL && !awaits)
+        (void)parked_is(&store->transaction, &publisher->progress, publisher->id, message->key,
+                        message->position, &awaits, NULL);
+    return awaits && message_is_excluded(&store->transaction, message->id, filter);
+}
+
+/* Discards a delivery that is needed. */
+static int delivery_drop(struct store *store, struct publisher_state *publisher,
+                         const struct expired *message, uint32_t *dropped, struct error *error)
+{
+    bool done = false;
+    if (message->position < publisher->progress.start || is_unwanted(store, publisher, message))
+        return 0;
+    int rc = delivery_discard(store, publisher, message->position, message->key, &done, error);
+    *dropped += done;
+    return rc == ERR_CORRUPT && record_is_lost(&store->transaction, rc) ? 0 : rc;
+}
+
 /* Counts a message that is removed before its turn, as its grant would have. */
 static void pass_removed(struct store *store, struct publisher_state *publisher, uint64_t position,
-                         bool discarded)
+                         bool has_row, bool dropped)
 {
     struct progress *progress = &publisher->progress;
     progress->passed++;
-    progress->ahead -= discarded;
-    progress->filtered += !discarded;
+    progress->ahead -= has_row;
+    progress->discarded += dropped;
+    progress->filtered += !has_row && !dropped;
     if (position > progress->removed_upto)
         progress->removed_upto = position;
     machine_touch_publisher(store, publisher);
 }
 
 static int delivery_forget(struct store *store, struct publisher_state *publisher,
-                           const struct expired *message, struct error *error)
+                           const struct expired *message, bool drops, struct command_result *result,
+                           struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     uint64_t position = message->position;
+    bool ahead = position >= publisher->progress.next;
     struct delivery_row row;
     int rc =
         message->cancelled ? cancellation_forget(transaction, publisher->id, position, error) : 0;
     if (rc == 0)
-        rc = delivery_row_get(transaction, publisher->id, position, &row, error);
-    if (position >= publisher->progress.next)
-        pass_removed(store, publisher, position, rc == 0);
+        rc = ahead && publisher->progress.ahead == 0
+                 ? ERR_NOT_FOUND
+                 : delivery_row_get(transaction, publisher->id, position, &row, error);
+    /* A backlog is dropped without rows, so that it costs little at many publishers. */
+    bool dropped = drops && ahead && rc == ERR_NOT_FOUND && !is_unwanted(store, publisher, message);
+    result->dropped += dropped;
+    if (ahead)
+        pass_removed(store, publisher, position, rc == 0, dropped);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (progress_forget_answers(&publisher->progress, &row.history))
+        machine_touch_publisher(store, publisher);
     rc = delivery_row_unindex(transaction, publisher->id, position, &row, error);
     return rc == 0 ? delivery_row_delete(transaction, publisher->id, position, error) : rc;
 }
 
 /* No row is removed before all are unparked: a position without a row may look parked. */
 static int publisher_forget(struct store *store, struct publisher_state *publisher,
-                            const struct expired *messages, uint32_t count,
+                            const struct expired *messages, uint32_t count, bool drops,
                             struct command_result *result, struct error *error)
 {
+    uint64_t examined[EXPIRE_MAX];
+    uint32_t at = 0;
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < count && machine_filter(store, publisher) != NULL; i++)
-        rc = filter_parked(store, publisher, &messages[i], result, error);
+    for (; rc == 0 && at < count && messages[at].position < publisher->progress.next; at++) {
+        examined[at] = messages[at].position;
+        if (drops)
+            rc = delivery_drop(store, publisher, &messages[at], &result->dropped, error);
+        if (rc == 0 && machine_filter(store, publisher) != NULL)
+            rc = filter_parked(store, publisher, &messages[at], result, error);
+    }
     for (uint32_t i = 0; rc == 0 && i < count; i++)
-        rc = delivery_forget(store, publisher, &messages[i], error);
-    return rc;
+        rc = delivery_forget(store, publisher, &messages[i], drops, result, error);
+    return rc != 0 || at == 0 ? rc
+                              : outcome_remove(&store->transaction, machine_scratch(store),
+                                               publisher->id, examined, at, error);
 }
 
 /* ---- The topic's log ---- */
@@ -158,21 +201,15 @@ static int key_index_forget(struct store *store, uint32_t topic_id, const struct
 }
 
 int topic_remove(struct store *store, struct topic_state *topic, const struct expired *messages,
-                 uint32_t count, struct command_result *result, struct error *error)
+                 uint32_t count, bool drops, struct command_result *result, struct error *error)
 {
     struct publisher_state *publisher;
     uint64_t numbers[EXPIRE_MAX];
     uint64_t bytes = 0;
     int rc = 0;
-    for (uint32_t i = 0; i < count; i++)
-        numbers[i] = messages[i].position;
     for (uint32_t id = 0;
-         rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
-        rc = publisher_forget(store, publisher, messages, count, result, error);
-        if (rc == 0)
-            rc = outcome_remove(&store->transaction, machine_scratch(store), id, numbers, count,
-                                error);
-    }
+         rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
+        rc = publisher_forget(store, publisher, messages, count, drops, result, error);
     if (rc == 0)
         rc = key_index_forget(store, topic->id, messages, count, error);
     if (rc == 0)
@@ -189,8 +226,8 @@ int topic_remove(struct store *store, struct topic_state *topic, const struct ex
     return rc;
 }
 
-static struct expiry_publisher *publishers_of(struct store *store, const struct topic_state *topic,
-                                              uint32_t *ret_count)
+struct expiry_publisher *
+topic_expiry_publishers(struct store *store, const struct topic_state *topic, uint32_t *ret_count)
 {
     struct expiry_publisher *list =
         arena_take(&store->arena, (topic->row.publishers + 1) * sizeof *list);
@@ -202,18 +239,6 @@ static struct expiry_publisher *publishers_of(struct store *store, const struct 
     return list;
 }
 
-/* Returns whether the delivery awaits the filter, which excludes it: removing it is no loss. */
-static bool is_unwanted(struct store *store, struct publisher_state *publisher,
-                        const struct expired *message)
-{
-    const struct filter *filter = machine_filter(store, publisher);
-    bool awaits = message->position >= publisher->progress.next;
-    if (filter != NULL && !awaits)
-        (void)parked_is(&store->transaction, &publisher->progress, publisher->id, message->key,
-                        message->position, &awaits, NULL);
-    return awaits && message_is_excluded(&store->transaction, message->id, filter);
-}
-
 /* Discards the deliveries of the messages that were found. */
 static int drop(struct store *store, const struct expiry *expiry, uint32_t *dropped,
                 struct error *error)
@@ -221,17 +246,8 @@ static int drop(struct store *store, const struct expiry *expiry, uint32_t *drop
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++) {
         struct publisher_state *publisher = machine_publisher(store, expiry->publishers[i].id);
-        for (uint32_t k = 0; rc == 0 && k < expiry->count; k++) {
-            const struct expired *message = &expiry->expired[k];
-            bool done = false;
-            if (message->position >= publisher->progress.start &&
-                !is_unwanted(store, publisher, message))
-                rc = delivery_discard(store, publisher, message->position, message->key, &done,
-                                      error);
-            if (rc == ERR_CORRUPT && record_is_lost(&store->transaction, rc))
-                rc = 0; /* Its message stays. */
-            *dropped += done;
-        }
+        for (uint32_t k = 0; rc == 0 && k < expiry->count; k++)
+            rc = delivery_drop(store, publisher, &expiry->expired[k], dropped, error);
     }
     return rc;
 }
@@ -274,7 +290,7 @@ static int remove_range(struct store *store, struct topic_state *topic, struct e
     if (rc == 0)
         pass_discarded(store, expiry);
     if (rc == 0 && expiry->count > 0)
-        rc = topic_remove(store, topic, expiry->expired, expiry->count, result, error);
+        rc = topic_remove(store, topic, expiry->expired, expiry->count, false, result, error);
     return rc == 0 && expiry->count > 0 ? change_add_expired(store, topic, expiry->count, error)
                                         : rc;
 }
@@ -302,18 +318,16 @@ static bool prepare(struct store *store, const struct topic_state *topic,
     if (!expiry_select(ret_expiry, command, &limited))
         return false;
     ret_expiry->expired = arena_take(&store->arena, (EXPIRE_MAX + 1) * sizeof(struct expired));
-    ret_expiry->publishers = publishers_of(store, topic, &ret_expiry->publisher_count);
+    ret_expiry->publishers = topic_expiry_publishers(store, topic, &ret_expiry->publisher_count);
     return true;
 }
 
-/* ---- Room for a message ---- */
+/* ---- Room for a message, below FEATURE_LEVEL_ROOM ---- */
 
-/* The leader removes a topic's excess in the background, and this is for when messages come faster.
- * All other entries wait meanwhile, so it does little. */
 enum { ROOM_SKIPPED_MAX = 64, ROOM_EXTRA_BYTES = 1024 * 1024 };
 
-int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
-                    struct command_result *result, struct error *error)
+int topic_make_room_unplanned(struct store *store, struct topic_state *topic, uint64_t bytes,
+                              struct command_result *result, struct error *error)
 {
     const struct command_expire command = {
         .upto = UINT64_MAX, .mode = EXPIRE_EXCESS, .room_bytes = bytes};
@@ -322,18 +336,15 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
         !prepare(store, topic, &command, &expiry))
         return 0;
     expiry.skipped_max = ROOM_SKIPPED_MAX;
-    expiry.parsed_max = bytes + ROOM_EXTRA_BYTES;
     if (expiry.freed_max > bytes + ROOM_EXTRA_BYTES)
         expiry.freed_max = bytes + ROOM_EXTRA_BYTES;
     for (;;) {
         int rc = remove_range(store, topic, &expiry, result, error);
-        if (rc != 0 || expiry.next == 0 || expiry.parsed > expiry.parsed_max ||
-            topic->row.bytes + bytes <= topic->bytes_max)
+        if (rc != 0 || expiry.next == 0 || topic->row.bytes + bytes <= topic->bytes_max)
             return rc;
         expiry.from = expiry.next;
         expiry.freed_max -= expiry.freed;
         expiry.skipped_max -= expiry.skipped;
-        expiry.parsed_max -= expiry.parsed;
     }
 }
 
@@ -365,11 +376,13 @@ int apply_expire(struct store *store, const struct command *command, struct comm
         result->code = ERR_INVALID;
     if (result->code != 0)
         return 0;
+    result->topic_id = topic->id;
+    result->id = topic->id;
+    if (decoded.mode >= EXPIRE_EXCESS && store->level >= FEATURE_LEVEL_ROOM)
+        return topic_remove_excess(store, topic, &decoded, result, error);
     struct expiry expiry;
     if (prepare(store, topic, &decoded, &expiry))
         rc = remove_range(store, topic, &expiry, result, error);
-    result->topic_id = topic->id;
-    result->id = topic->id;
     result->count = expiry.count;
     result->position = expiry.next;
     return rc;

@@ -84,6 +84,8 @@ static void allot(struct store *store, struct gathered_note *note, const struct 
     topic->row.bytes += piece->record.length;
     if (note->schedule_ms > store->global.clock_ms) {
         topic->row.scheduled++;
+        if (store->level >= FEATURE_LEVEL_ROOM)
+            topic->row.scheduled_bytes += piece->record.length;
         machine_touch_topic(store, topic);
         return;
     }
@@ -128,7 +130,6 @@ static int take(struct store *store, const struct command *command, struct comma
     if (full != NULL) {
         result->code = ERR_NO_SPACE;
         result->topic_id = full->id;
-        result->room_bytes = (uint32_t)bytes;
     }
     if (result->code != 0) {
         gathered->count = before;
@@ -141,8 +142,7 @@ static int take(struct store *store, const struct command *command, struct comma
         result->id = gathered->notes[before].id;
         result->position = gathered->notes[before].position;
         result->topic_id = gathered->notes[before].topic_id;
-        if (has_filled(machine_topic(store, result->topic_id), bytes))
-            result->room_bytes = (uint32_t)bytes;
+        result->filled |= has_filled(machine_topic(store, result->topic_id), bytes);
     }
     return 0;
 }

@@ -207,6 +207,8 @@ static int unpark_carry_out(struct store *store, struct publisher_state *publish
                                                            .ordered = ordered,
                                                            .key = ordered ? unpark->key : 0});
     progress->filtered += unpark->examined - unpark->open_count;
+    if (unpark->examined > unpark->open_count)
+        topic_sweep_again(store, publisher->topic_id, unpark->from, unpark->upto);
     machine_touch_publisher(store, publisher);
     return rc;
 }

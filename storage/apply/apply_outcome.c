@@ -21,6 +21,35 @@ static bool counts(const struct outcome *outcome)
            outcome->state == DELIVERY_AMBIGUOUS;
 }
 
+/* The bounds of a publisher's `answer_bytes`. Between them it has its share of the topic's limit. */
+enum { ANSWER_BYTES_MIN = 1024 * 1024, ANSWER_BYTES_MAX = 256 * 1024 * 1024 };
+
+static uint64_t answer_bytes_max(const struct topic_state *topic)
+{
+    uint64_t share = topic->bytes_max / topic->row.publishers;
+    if (topic->bytes_max == 0 || share > ANSWER_BYTES_MAX)
+        return ANSWER_BYTES_MAX;
+    return share < ANSWER_BYTES_MIN ? ANSWER_BYTES_MIN : share;
+}
+
+/* The second half of the bound is for short answers, so that it lasts for many more messages. */
+static void history_add_bounded(struct store *store, struct publisher_state *publisher,
+                                struct attempt_history *history, struct attempt attempt)
+{
+    struct progress *progress = &publisher->progress;
+    uint64_t most = answer_bytes_max(machine_topic(store, publisher->topic_id));
+    if (progress->answer_bytes > most / 2) {
+        size_t kept =
+            progress->answer_bytes + BOUND_RESPONSE_KEPT_OLD > most ? 0 : BOUND_RESPONSE_KEPT_OLD;
+        attempt.headers.length = 0;
+        if (attempt.response.length > kept)
+            attempt.response.length = kept;
+    }
+    progress_forget_answers(progress, history);
+    attempt_history_add(history, &attempt);
+    progress->answer_bytes += attempt_history_text_bytes(history);
+}
+
 static int delivery_row_record(struct store *store, struct publisher_state *publisher,
                                const struct outcome *outcome, const struct open_position *open,
                                const struct attempt *attempt, struct error *error)
@@ -29,7 +58,10 @@ static int delivery_row_record(struct store *store, struct publisher_state *publ
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
-    attempt_history_add(&row.history, attempt);
+    if (store->level >= FEATURE_LEVEL_ANSWERS)
+        history_add_bounded(store, publisher, &row.history, *attempt);
+    else
+        attempt_history_add(&row.history, attempt);
     row.state = outcome->state;
     row.doubt |= outcome->state == DELIVERY_AMBIGUOUS;
     row.attempts = open->attempt - (counts(outcome) ? 0 : 1);
@@ -98,10 +130,12 @@ static int settle(struct store *store, struct publisher_state *publisher,
     struct attempt attempt = attempt_of(outcome, open);
     uint64_t now_ms = store->global.clock_ms;
     int rc = 0;
-    if (outcome->state == DELIVERY_DELIVERED)
+    if (outcome->state == DELIVERY_DELIVERED) {
         store->settled[settling->delivered_count++] = settled_of(&attempt, open->position, now_ms);
-    else
+        topic_sweep_again(store, publisher->topic_id, open->position, open->position);
+    } else {
         failures_note(&settling->failures, outcome->state, &attempt);
+    }
     if (outcome->state != DELIVERY_DELIVERED || open->attempt > 1 || open->recorded)
         rc = delivery_row_record(store, publisher, outcome, open, &attempt, error);
     count_outcome(&publisher->progress, outcome->state, &attempt, now_ms);

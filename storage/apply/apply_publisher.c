@@ -227,6 +227,8 @@ static int update(struct store *store, struct publisher_state *publisher,
         machine_touch_publisher(store, publisher);
         rc = target_move(store, publisher->id, from, to, error);
     }
+    if (!slice_equal(row->options.filter, update->options.filter))
+        topic_sweep_again(store, publisher->topic_id, 0, UINT64_MAX);
     row->options = update->options;
     row->updated_ms = store->global.clock_ms;
     machine_set_publisher_options(publisher, &row->options);
@@ -314,6 +316,7 @@ int publisher_drop(struct store *store, struct publisher_state *publisher, struc
         return rc;
     struct topic_state *topic = machine_topic(store, publisher->topic_id);
     topic->row.publishers--;
+    topic_sweep_again(store, topic->id, 0, UINT64_MAX);
     machine_touch_topic(store, topic);
     machine_drop_publisher(store, publisher);
     return publisher_remove(store, id, topic->id, &row.options, error);

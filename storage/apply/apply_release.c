@@ -9,7 +9,8 @@ struct due {
     uint64_t id;
 };
 
-/* Collects the due messages before any is released, because a release deletes its index row. */
+/* Collects the due messages before any is released, because a release deletes its index row.
+ * Without a list it only counts them. */
 static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms, struct due *list,
                        uint32_t count_max, uint32_t *ret_count, struct error *error)
 {
@@ -19,7 +20,7 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
     int rc =
         cursor_open_at(&store->transaction, DATABASE_SCHEDULE, key_slice(&prefix), &cursor, error);
     while (rc == 0 && count < count_max && cursor_within(&cursor, key_slice(&prefix))) {
-        struct due *due = &list[count];
+        struct due *due = list != NULL ? &list[count] : &(struct due){0};
         rc = key_read_due(cursor.key, &due->due_ms, &due->id);
         if (rc != 0)
             rc = record_error(error, rc, DATABASE_SCHEDULE, cursor.key);
@@ -34,11 +35,14 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
 }
 
 int schedule_remove(struct store *store, struct topic_state *topic, uint64_t due_ms, uint64_t id,
-                    struct error *error)
+                    uint64_t bytes, struct error *error)
 {
     struct key by_time = key_of_schedule(topic->id, due_ms, id);
     struct key by_id = key_of_position(topic->id, id);
     topic->row.scheduled--;
+    if (topic->row.scheduled == 0 || bytes > topic->row.scheduled_bytes)
+        bytes = topic->row.scheduled_bytes;
+    topic->row.scheduled_bytes -= bytes;
     machine_touch_topic(store, topic);
     int rc = record_delete(&store->transaction, DATABASE_SCHEDULE, key_slice(&by_time), error);
     return rc == 0
@@ -52,10 +56,11 @@ static int release_one(struct store *store, struct topic_state *topic, const str
     struct transaction *transaction = &store->transaction;
     struct key id = key_of_u64(due->id);
     uint64_t hash = 0;
+    uint64_t bytes = 0;
     uint64_t position = store->global.next_message_id++;
-    int rc = message_key(transaction, due->id, &hash, error);
+    int rc = message_key_and_size(transaction, due->id, &hash, &bytes, error);
     if (rc == 0)
-        rc = schedule_remove(store, topic, due->due_ms, due->id, error);
+        rc = schedule_remove(store, topic, due->due_ms, due->id, bytes, error);
     if (rc != 0)
         return rc;
     encoder_u64(machine_scratch(store), position);
@@ -94,6 +99,31 @@ int release_early(struct store *store, uint64_t id, uint64_t *ret_position, stru
     return body_reschedule(&store->transaction, machine_scratch(store), id, now_ms, error);
 }
 
+/* Cuts the release to what is due, and to what the entry has left of its bounds. */
+static int release_limit(struct store *store, struct topic_state *topic,
+                         struct command_release *release, int *ret_code, struct error *error)
+{
+    enum { COUNTED_PER_RELEASED = 16 }; /* Counting is that much cheaper. */
+    bool all = release->count_max > RELEASE_MAX;
+    uint32_t *spent = all ? &store->spent.released_all : &store->spent.released;
+    uint32_t left = RELEASE_OWN + (uint32_t)(all ? RELEASE_ALL_MAX : RELEASE_ENTRY_MAX) - *spent;
+    uint32_t most = release->count_max < left ? release->count_max : left;
+    if (all && topic->overdue_index == store->entry_index) {
+        *ret_code = ERR_BUSY;
+        return 0;
+    }
+    int rc = due_collect(store, topic->id, release->upto_ms, NULL, most + all, &release->count_max,
+                         error);
+    if (release->count_max > most) {
+        *ret_code = ERR_BUSY;
+        topic->overdue_index = store->entry_index;
+        *spent += most / COUNTED_PER_RELEASED;
+    } else if (release->count_max > RELEASE_OWN) {
+        *spent += release->count_max - RELEASE_OWN;
+    }
+    return rc;
+}
+
 int apply_release(struct store *store, const struct command *command, struct command_result *result,
                   struct error *error)
 {
@@ -114,6 +144,11 @@ int apply_release(struct store *store, const struct command *command, struct com
         release.count_max = most;
     /* A message that this entry has scheduled may be due already. */
     rc = machine_write_messages(store, error);
+    if (rc == 0 && store->level >= FEATURE_LEVEL_RELEASES)
+        rc = release_limit(store, topic, &release, &result->code, error);
+    result->id = topic->id;
+    if (rc != 0 || result->code != 0)
+        return rc;
     uint64_t first = store->global.next_message_id;
     for (uint32_t count = RELEASE_MAX; rc == 0 && count == RELEASE_MAX;) {
         uint32_t left = release.count_max - result->count;
@@ -123,7 +158,6 @@ int apply_release(struct store *store, const struct command *command, struct com
             rc = release_one(store, topic, &list[i], error);
         result->count += count;
     }
-    result->id = topic->id;
     result->position = result->count > 0 ? first : 0;
     return rc;
 }

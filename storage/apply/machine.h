@@ -39,6 +39,7 @@ struct topic_state {
     bool flows;     /* It is in the store's `flowing`. */
     bool uncounted; /* It is in the tally's `topics`. */
     uint64_t counted_messages;
+    uint64_t overdue_index; /* The last entry that found too many due messages to release all. */
     /* Positions allotted by the current entry. */
     struct log_pair *fresh;
     uint32_t fresh_count;
@@ -76,6 +77,13 @@ struct gathered {
     struct gathered_note *notes; /* One for each piece. */
     size_t count;
     size_t capacity;
+};
+
+/* What the commands of the current entry have used of the bounds that they share. */
+struct entry_spending {
+    uint64_t room_work;    /* Of ROOM_ENTRY_WORK. */
+    uint32_t released;     /* Of RELEASE_ENTRY_MAX. */
+    uint32_t released_all; /* Of RELEASE_ALL_MAX. */
 };
 
 struct dirty_list {
@@ -128,6 +136,7 @@ struct store {
     struct dirty_list dirty_publishers;
     struct flowing flowing;
     struct publisher_tally tally;
+    struct entry_spending spent;
     struct gathered gathered;
     struct settlements settlements; /* Since the last commit. */
     struct term_feed term_feed;

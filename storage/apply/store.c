@@ -263,6 +263,7 @@ int store_apply(struct store *store, uint64_t index, struct slice entry, struct 
     struct command_result *results = NULL;
     store->entry_index = index;
     store->entry_rows = 0;
+    store->spent = (struct entry_spending){0};
     int rc = pass_marks(store, index, error);
     if (rc == 0)
         rc = count_commands(entry, &count, error);

@@ -60,11 +60,12 @@ struct command_result {
      * message has got; 0: none. A stale GRANT: the publisher's `next`. */
     uint64_t position;
     uint32_t topic_id; /* Commands about messages, and PUBLISHER_DELETE: the topic. */
-    /* MESSAGES, EXPIRE: the deliveries that WHEN_FULL_DROP_OLDEST has discarded. A full topic may
-     * remove messages, and refuse the new ones all the same. */
+    /* MESSAGES, EXPIRE: the deliveries that WHEN_FULL_DROP_OLDEST has discarded. Below
+     * FEATURE_LEVEL_ROOM a topic may do that, and refuse the new messages all the same. */
     uint32_t dropped;
     bool unparked; /* MESSAGES, EXPIRE: parked messages were removed, which a filter excludes. */
-    /* MESSAGES: their size, if they were refused for it or have made their topic nearly full. */
+    bool filled; /* MESSAGES: they have made their topic nearly full, or room was made for them. */
+    /* MESSAGES: their size, if they were refused because making room is too much for one entry. */
     uint32_t room_bytes;
     /* TAKEOVER: by ascending id, in the arena of the results. */
     uint32_t ambiguous_count;

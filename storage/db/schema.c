@@ -266,7 +266,18 @@ static void topic_row_serialize(struct serializer *s, struct topic_row *row)
     serialize_u64(s, &row->scheduled);
     serialize_u64(s, &row->bytes);
     serialize_u64(s, &row->audit_id);
-    serialize_u32(s, &row->publishers);
+    /* The options take the rest, so the highest bit of this count announces newer fields. */
+    const uint32_t extended = UINT32_C(1) << 31;
+    uint32_t count =
+        row->publishers | (row->scheduled_bytes > 0 || row->needed.count > 0 ? extended : 0);
+    serialize_u32(s, &count);
+    if (s->in != NULL)
+        row->publishers = count & ~extended;
+    if ((count & extended) != 0) {
+        serialize_u64(s, &row->scheduled_bytes);
+        ranges_serialize(s, &row->needed);
+        serialize_check(s, row->scheduled_bytes > 0 || row->needed.count > 0);
+    }
     serialize_rest(s, &row->options);
 }
 DEFINE_ENCODER(topic_row_encode, struct topic_row, topic_row_serialize)

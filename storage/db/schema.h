@@ -78,6 +78,7 @@
 #include "storage/model/feature_level.h"
 #include "storage/model/link_mark.h"
 #include "storage/model/model.h"
+#include "storage/model/ranges.h"
 
 enum {
     SCHEMA_FORMAT_OLDEST = FEATURE_LEVEL_FORMAT_BASE + FEATURE_LEVEL_FIRST,
@@ -256,6 +257,10 @@ struct topic_row {
     /* The audit row that counts removed messages; 0: none yet. */
     uint64_t audit_id;
     uint32_t publishers;
+    /* From FEATURE_LEVEL_ROOM on. The part of `bytes` that is scheduled; it is too low while
+     * messages from before that level wait. */
+    uint64_t scheduled_bytes;
+    struct ranges needed; /* A publisher needs each message in them: storage/tables/room.h. */
     struct slice options; /* topic_options_encode() */
 };
 void topic_row_encode(struct encoder *out, const struct topic_row *row);

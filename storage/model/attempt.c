@@ -142,6 +142,14 @@ bool attempt_history_has_failure(const struct attempt_history *history)
     return false;
 }
 
+uint64_t attempt_history_text_bytes(const struct attempt_history *history)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < history->count; i++)
+        bytes += history->attempts[i].response.length + history->attempts[i].headers.length;
+    return bytes;
+}
+
 void attempt_history_serialize(struct serializer *s, struct attempt_history *history)
 {
     serialize_count(s, &history->count, ATTEMPTS_KEPT);

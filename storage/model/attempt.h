@@ -49,6 +49,8 @@ void attempt_history_add(struct attempt_history *history, const struct attempt *
 bool attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after);
 /* Returns whether an attempt has failed at the target, other than by "not now" (429, 503). */
 bool attempt_history_has_failure(const struct attempt_history *history);
+/* Returns the size of all responses and headers. */
+uint64_t attempt_history_text_bytes(const struct attempt_history *history);
 void attempt_history_serialize(struct serializer *s, struct attempt_history *history);
 
 #endif

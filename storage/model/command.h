@@ -319,13 +319,22 @@ int attribute_next(struct slice *attributes, struct slice *ret_name, struct slic
 
 /* Gives positions to a topic's scheduled messages that are due by `upto_ms`, but not before their
  * time on the log's clock, in the order of due time and id. Until then they only have ids. The
- * result has the count and the first position; the others follow without a gap. */
+ * result has the count and the first position; the others follow without a gap.
+ *
+ * From FEATURE_LEVEL_RELEASES on, the releases of one entry share bounds, beyond RELEASE_OWN messages
+ * each. Those of up to RELEASE_MAX share RELEASE_ENTRY_MAX. Larger ones share RELEASE_ALL_MAX, and
+ * release all that is due, or nothing: ERR_BUSY. */
 struct command_release {
     uint32_t topic_id;
     uint64_t upto_ms;
     uint32_t count_max; /* Capped at RELEASE_MAX, or at RELEASE_ALL_MAX from level 5 on. */
 };
-enum { RELEASE_MAX = 1000, RELEASE_ALL_MAX = 50 * 1000 };
+enum {
+    RELEASE_OWN = 4,
+    RELEASE_MAX = 1000,
+    RELEASE_ENTRY_MAX = 10 * 1000,
+    RELEASE_ALL_MAX = 50 * 1000
+};
 void command_release_encode(struct encoder *out, uint64_t time_ms,
                             const struct command_release *release);
 int command_release_decode(struct slice body, struct command_release *ret);
@@ -337,8 +346,10 @@ enum expire_mode {
     EXPIRE_OLD = 0,
     /* Those of any age that are settled in this way, and that a publisher has discarded. */
     EXPIRE_DISCARDED = 1,
-    /* What the topic's `when_full` allows, until its topic_excess_bytes() are gone. */
+    /* What the topic's `when_full` allows, until its topic_excess_bytes() are gone. From
+     * FEATURE_LEVEL_ROOM on it is a step of storage/tables/room.h, and has no positions. */
     EXPIRE_EXCESS = 2,
+    EXPIRE_DROPPING = 3, /* The same after a step that has dropped. Needs FEATURE_LEVEL_ROOM. */
 };
 
 /* Removes messages at positions [from, upto]. From FEATURE_LEVEL_QUOTAS on it moves a publisher's

@@ -24,7 +24,9 @@
  *                     open messages of one key or strict order; dead, ambiguous and scheduled
  *                     messages prevent a conditional deletion; inboxes, and the encoding of a
  *                     payload; links, their marks, and the provenance of a message
- *     6      0.5.0    cancelled messages, and tokens that may cancel; erasing; apply_filter of
+ *     6      0.5.0    plans for a topic's limit (storage/tables/room.h); bounds of kept answers,
+ *                     and of the releases of one entry;
+ *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
  *
@@ -71,6 +73,9 @@ enum {
     FEATURE_LEVEL_CUSTOMERS = 5,
     FEATURE_LEVEL_KEYS_MAX = 5,
     FEATURE_LEVEL_LINKS = 5,
+    FEATURE_LEVEL_ROOM = 6,
+    FEATURE_LEVEL_ANSWERS = 6,
+    FEATURE_LEVEL_RELEASES = 6,
     FEATURE_LEVEL_FILTERS = 6,
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,

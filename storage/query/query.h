@@ -251,6 +251,8 @@ struct expirable {
     uint32_t skipped; /* Deliveries of the messages that were examined and stay. */
     uint64_t bytes;
     uint64_t next; /* Where to continue; 0: no later one can have expired. */
+    bool drops;    /* It takes needed messages, so that EXPIRE_DROPPING continues it. */
+    uint64_t work; /* About the rows that apply looks up for it. */
 };
 int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
                     struct error *error);

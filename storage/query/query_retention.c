@@ -3,7 +3,7 @@
 #include "storage/query/query.h"
 #include "storage/query/view.h"
 #include "storage/tables/delivery_row.h"
-#include "storage/tables/expiry.h"
+#include "storage/tables/room.h"
 
 /* Opens the cursor at the publisher's first delivery in a state, from a position on. */
 static int state_open(struct view *view, uint32_t publisher_id, enum delivery_state state,
@@ -32,6 +32,8 @@ static int state_position(const struct cursor *cursor, uint32_t publisher_id,
 
 /* A filter parses so many bytes in the time that it takes to skip a delivery. */
 enum { PARSED_PER_SKIPPED = 200 };
+/* Remembering less than this is not worth an entry. */
+enum { SKIPPED_WORK_FEW = 1000 };
 
 static int publishers_load(struct view *view, const struct topic *topic, struct arena *arena,
                            struct expiry_publisher **ret_publishers, uint32_t *ret_count,
@@ -102,6 +104,57 @@ static int expiry_load(struct view *view, struct expiry *expiry, struct error *e
     return rc == 0 ? record_get_clock_set(&view->transaction, &expiry->clock_set_ms, error) : rc;
 }
 
+static int find_expired(struct view *view, struct expiry *expiry, struct expirable *expirable,
+                        struct error *error)
+{
+    int rc = expiry->kind == EXPIRY_DISCARDED ? skip_to_discarded(view, expiry, error) : 0;
+    if (rc == 0)
+        rc = expiry_scan(&view->transaction, expiry, error);
+    expirable->changes = expiry->count > 0 && expiry->freed > 0;
+    for (uint32_t i = 0; i < expiry->publisher_count; i++)
+        expirable->changes |= expiry->publishers[i].passed > 0;
+    expirable->from = expiry->from;
+    expirable->upto = expiry->examined_upto;
+    expirable->count = expiry->count;
+    expirable->skipped =
+        expiry->skipped * expiry->publisher_count + (uint32_t)(expiry->parsed / PARSED_PER_SKIPPED);
+    expirable->work = expirable->skipped + (uint64_t)expiry->count * expiry->publisher_count;
+    expirable->bytes = expiry->bytes;
+    expirable->next = expiry->next;
+    return rc;
+}
+
+/* Makes the plan that apply would make. Nothing counts as skipped, because apply remembers it. */
+static int find_room(struct view *view, const struct topic *topic, const struct expiry *expiry,
+                     struct expirable *expirable, struct error *error)
+{
+    struct key key = key_of_u32(topic->id);
+    struct slice content;
+    struct topic_row row;
+    struct room room = {.purpose = expirable->mode == EXPIRE_DROPPING ? ROOM_DROPPING : ROOM_STEP,
+                        .topic_id = topic->id,
+                        .topic = &row,
+                        .limit = topic->options.max_backlog_bytes,
+                        .when_full = topic->options.when_full,
+                        .publishers = expiry->publishers,
+                        .publisher_count = expiry->publisher_count,
+                        .request_bytes = expirable->room_bytes,
+                        .work_max = ROOM_ENTRY_WORK};
+    int rc = record_get(&view->transaction, DATABASE_TOPIC, key_slice(&key), &content, error);
+    if (rc == 0)
+        rc = topic_row_decode(content, &row); /* query_topic() has checked it. */
+    if (rc == 0)
+        rc = room_plan(&view->transaction, &room, error);
+    expirable->changes = room.count > 0 || room.skipped_work > SKIPPED_WORK_FEW;
+    expirable->drops = room.count > room.swept_count;
+    expirable->count = room.count;
+    expirable->work = room.work;
+    expirable->bytes = room.cost;
+    expirable->next = expirable->changes && room.unfinished ? topic->first_position : 0;
+    room_close(&room);
+    return rc;
+}
+
 int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
                     struct error *error)
 {
@@ -131,23 +184,14 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
     rc = publishers_load(view, &topic, arena, &expiry.publishers, &expiry.publisher_count, error);
     if (rc == 0 && expiry.level >= FEATURE_LEVEL_FILTERS)
         rc = filters_load(view, &topic, &expiry, error);
-    if (rc == 0 && expiry.kind == EXPIRY_DISCARDED)
-        rc = skip_to_discarded(view, &expiry, error);
     if (rc == 0)
-        rc = expiry_scan(&view->transaction, &expiry, error);
-    expirable->changes = expiry.count > 0 && expiry.freed > 0;
+        rc = command.mode >= EXPIRE_EXCESS && expiry.level >= FEATURE_LEVEL_ROOM
+                 ? find_room(view, &topic, &expiry, expirable, error)
+                 : find_expired(view, &expiry, expirable, error);
     for (uint32_t i = 0; i < expiry.publisher_count; i++) {
-        expirable->changes |= expiry.publishers[i].passed > 0;
         progress_close(expiry.publishers[i].progress);
         filter_unref(expiry.publishers[i].filter);
     }
-    expirable->from = expiry.from;
-    expirable->upto = expiry.examined_upto;
-    expirable->count = expiry.count;
-    expirable->skipped =
-        expiry.skipped * expiry.publisher_count + (uint32_t)(expiry.parsed / PARSED_PER_SKIPPED);
-    expirable->bytes = expiry.bytes;
-    expirable->next = expiry.next;
     return rc;
 }
 

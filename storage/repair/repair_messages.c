@@ -304,6 +304,7 @@ static int count_topic(struct repair *repair, struct topic_state *topic)
     raise_to(&row->messages, all.count);
     raise_to(&row->last_position, all.last);
     row->first_position = all.first;
+    uint32_t publishers = row->publishers;
     row->publishers = 0;
     for (uint32_t id = 0;
          rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
@@ -319,6 +320,10 @@ static int count_topic(struct repair *repair, struct topic_state *topic)
         publisher->progress.passed += row->messages - expected;
     }
     row->gone = row->messages - all.count;
+    if (row->publishers != publishers)
+        row->needed.count = 0;
+    if (row->scheduled == 0 || row->scheduled_bytes > row->bytes)
+        row->scheduled_bytes = 0;
     return rc;
 }
 

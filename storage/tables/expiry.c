@@ -14,7 +14,7 @@ bool expiry_select(struct expiry *expiry, const struct command_expire *command,
                    const struct topic *topic)
 {
     const struct topic_options *options = &topic->options;
-    if (command->mode != EXPIRE_EXCESS) {
+    if (command->mode < EXPIRE_EXCESS) {
         expiry->kind = command->mode == EXPIRE_OLD ? EXPIRY_OLD : EXPIRY_DISCARDED;
         return true;
     }
@@ -95,6 +95,16 @@ static int need_add(struct body_reader *reader, const struct expiry *expiry,
         done = body_is_excluded(reader, message->id, publisher->filter);
     need->needed |= !done;
     return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? 0 : rc;
+}
+
+int expiry_is_needed(struct body_reader *reader, struct expiry_publisher *publisher,
+                     const struct expired *message, bool *ret_needed, struct error *error)
+{
+    static const struct expiry settled = {.kind = EXPIRY_SETTLED, .level = FEATURE_LEVEL_ROOM};
+    struct need need = {0};
+    int rc = need_add(reader, &settled, publisher, message, &need, error);
+    *ret_needed = need.needed;
+    return rc;
 }
 
 static bool too_young(const struct expiry *expiry, const struct message *message)

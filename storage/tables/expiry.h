@@ -15,6 +15,7 @@
 #include "storage/db/run.h"
 #include "storage/model/command.h"
 #include "storage/model/filter.h"
+#include "storage/tables/body.h"
 #include "storage/tables/progress.h"
 
 /* The `parsed_max` of EXPIRE: some 15 ms. The results of apply depend on it. */
@@ -85,6 +86,10 @@ struct expiry {
  * removed in that mode. */
 bool expiry_select(struct expiry *expiry, const struct command_expire *command,
                    const struct topic *topic);
+
+/* Finds out whether the publisher needs the message, whatever its age. */
+int expiry_is_needed(struct body_reader *reader, struct expiry_publisher *publisher,
+                     const struct expired *message, bool *ret_needed, struct error *error);
 
 /* Examines at most EXPIRE_MAX positions, and fewer if the topic has many publishers. */
 int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct error *error);

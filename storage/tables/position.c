@@ -1,5 +1,6 @@
 #include "storage/tables/position.h"
 
+#include "storage/model/command.h"
 #include "storage/tables/body.h"
 
 int position_of(struct transaction *transaction, const struct message *message,
@@ -39,12 +40,19 @@ int message_place(struct transaction *transaction, uint64_t id, struct message_p
 int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
                 struct error *error)
 {
+    return message_key_and_size(transaction, id, ret_key, &(uint64_t){0}, error);
+}
+
+int message_key_and_size(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
+                         uint64_t *ret_bytes, struct error *error)
+{
     struct body_reader reader = {0};
     struct message message;
     int rc = body_reader_open(transaction, &reader, error);
     if (rc == 0)
         rc = body_expected(body_get_head(&reader, id, &message, error), id, error);
     *ret_key = rc == 0 ? key_hash(message.key) : 0;
+    *ret_bytes = rc == 0 ? message_encoded_size(&message) : 0;
     body_reader_close(&reader);
     return record_is_lost(transaction, rc) ? 0 : rc;
 }

@@ -26,6 +26,9 @@ int message_place(struct transaction *transaction, uint64_t id, struct message_p
 /* Finds the hash of the key of a message that must exist. One that is lost to damage has none. */
 int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
                 struct error *error);
+/* The same with the size of its record. */
+int message_key_and_size(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
+                         uint64_t *ret_bytes, struct error *error);
 
 /* Returns whether the filter excludes the message. False for NULL, and if it cannot be read. */
 bool message_is_excluded(struct transaction *transaction, uint64_t id, const struct filter *filter);

@@ -81,9 +81,10 @@ static void progress_serialize(struct serializer *s, struct progress *progress)
         attempt_serialize(s, &progress->last_error);
     circuit_serialize(s, &progress->circuit);
     open_set_serialize(s, progress);
-    if (serialize_has_more(s, progress->removed_upto != 0)) {
+    if (serialize_has_more(s, progress->removed_upto != 0 || progress->answer_bytes != 0)) {
         serialize_u64(s, &progress->removed_upto);
-        serialize_check(s, progress->removed_upto != 0);
+        serialize_u64(s, &progress->answer_bytes);
+        serialize_check(s, progress->removed_upto != 0 || progress->answer_bytes != 0);
     }
 }
 DEFINE_ENCODER(progress_encode, struct progress, progress_serialize)
@@ -158,6 +159,15 @@ void progress_remove_open(struct progress *progress, struct open_position *open)
     size_t behind = (size_t)(progress->open + progress->open_count - (open + 1));
     memmove(open, open + 1, behind * sizeof *open);
     progress->open_count--;
+}
+
+bool progress_forget_answers(struct progress *progress, const struct attempt_history *history)
+{
+    uint64_t bytes = attempt_history_text_bytes(history);
+    if (bytes > progress->answer_bytes)
+        bytes = progress->answer_bytes;
+    progress->answer_bytes -= bytes;
+    return bytes > 0;
 }
 
 void progress_set_error(struct progress *progress, uint64_t time_ms, const struct attempt *attempt)

@@ -16,7 +16,7 @@
 
 #include "base/bounds.h"
 #include "base/codec.h"
-#include "storage/model/model.h"
+#include "storage/model/attempt.h"
 
 struct progress {
     uint64_t start;       /* The publisher's first position. */
@@ -27,6 +27,8 @@ struct progress {
     uint64_t ahead;
     /* The highest position that was removed before its turn; 0: none, which is not encoded. */
     uint64_t removed_upto;
+    /* The answers and headers that its deliveries have kept since FEATURE_LEVEL_ANSWERS. */
+    uint64_t answer_bytes;
     uint64_t delivered;
     uint64_t filtered;
     uint64_t dead;
@@ -64,6 +66,8 @@ struct open_position *progress_find_open(struct progress *progress, uint64_t pos
 /* Opens a position. It must not be open yet, and fewer than BOUND_OPEN_POSITIONS must be. */
 void progress_add_open(struct progress *progress, struct open_position position);
 void progress_remove_open(struct progress *progress, struct open_position *open);
+/* Takes a history out of `answer_bytes`. Returns whether that has changed. */
+bool progress_forget_answers(struct progress *progress, const struct attempt_history *history);
 /* Both copy the start of the response. */
 void progress_set_error(struct progress *progress, uint64_t time_ms, const struct attempt *attempt);
 void progress_set_circuit(struct progress *progress, const struct circuit *circuit);

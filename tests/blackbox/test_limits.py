@@ -56,7 +56,7 @@ def test_settled_messages_are_removed_behind_many_dead_letters(node, new_receive
     node.publish_many([0, 0, 1] * 40)
     for number in range(30):
         node.wait_backlog(publisher)
-        wait_until(lambda: send(node, number).status == 201, "there is room")
+        assert send(node, number).status == 201
     node.wait_backlog(publisher)
     assert counts(node, publisher) == {"dead": 80, "delivered": 70}
     assert all(node.message(n + 1)["payload"] == 0 for n in range(120) if n % 3 < 2)
@@ -120,6 +120,39 @@ def test_drop_oldest_keeps_the_newest(node, receiver, new_receiver, trouble):
     numbers = [json.loads(each.body)[0] for each in target.arrived()]
     assert 14 <= len(numbers) <= 18 and numbers[-13:] == list(range(87, 100))
     assert counts(node, publisher) == {"delivered": len(numbers), "discarded": 100 - len(numbers)}
+
+
+@pytest.mark.parametrize("when_full", ["forget_settled", "drop_oldest"])
+def test_excluded_messages_pass_a_paused_backlog(node, receiver, when_full):
+    node.topic(max_backlog_bytes=LIMIT, when_full=when_full)
+    publisher = node.publisher(receiver.url, active=False, filter={"payload": {"/a": 1}})["id"]
+    node.publish_many([{"a": 1}] * 100)
+    for _ in range(30):
+        node.publish_many([FILLER] * 10)
+    node.post(f"/api/publishers/{publisher}/resume")
+    node.wait_backlog(publisher)
+    assert counts(node, publisher) == {"delivered": 100}
+
+
+def test_room_is_made_once_for_a_large_request(node, receiver):
+    node.topic(max_backlog_bytes=LIMIT, when_full="drop_oldest")
+    publisher = node.publisher(receiver.url)["id"]
+    node.publish_many([FILLER] * 5)
+    node.wait_backlog(publisher)
+    node.post(f"/api/publishers/{publisher}/pause")
+    node.publish_many([FILLER] * 14)
+    wait_until(lambda: shown(node)["messages"] < 19, "the oldest are removed")
+    assert shown(node)["messages"] == 15
+
+
+def test_no_backlog_is_dropped_in_vain(node, receiver):
+    node.topic(max_backlog_bytes=LIMIT, when_full="drop_oldest")
+    node.publisher(receiver.url, active=False)
+    for number in range(18):
+        assert send(node, number, schedule_at="2099-01-01").status == 201
+    node.publish_many([1] * 30)
+    assert node.post("/api/messages", {"topic": "orders", "payload": 2 * FILLER}).status == 507
+    assert len(node.messages("state=pending")) == 30
 
 
 def test_drop_oldest_races_with_deliveries(cluster, new_receiver):

@@ -141,6 +141,7 @@ struct naive_topic {
     uint64_t bytes;
     uint64_t bytes_max;
     enum when_full when_full;
+    uint64_t scheduled_bytes; /* As far as level 6 has counted them. */
 };
 
 /* A message, by its id. */
@@ -275,6 +276,7 @@ void naive_remove(struct naive *naive, uint64_t position);
 uint32_t naive_drop(struct naive *naive, uint64_t position);
 /* Removes what the topic allows for so many bytes more. Returns the discarded deliveries. */
 uint32_t naive_make_room(struct naive *naive, uint32_t topic_id, uint64_t bytes);
+void naive_unschedule(struct naive *naive, const struct naive_message *message);
 
 /* Retention may let go of it. */
 bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms);

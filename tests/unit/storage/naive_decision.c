@@ -153,6 +153,7 @@ static int place_scheduled(struct naive *naive, struct naive_message *message,
     if (publishers == 0 && !naive->has_level_6)
         return ERR_CONFLICT;
     message->cancelled = naive->has_level_6;
+    naive_unschedule(naive, message);
     message->position = ++naive->sequence;
     naive->at[message->position] = discard->message_id;
     if (naive->twist != TWIST_DISCARD_KEEPS_DUE)
@@ -269,6 +270,7 @@ static void erase(struct naive *naive, struct naive_message *message)
 {
     if (message->position == 0) {
         naive->topics[message->topic_id].bytes -= message->size;
+        naive_unschedule(naive, message);
         *message = (struct naive_message){.gone = true};
         return;
     }

@@ -202,6 +202,85 @@ static uint64_t excess_of(const struct naive *naive, uint32_t topic_id, uint64_t
     return topic->bytes > goal ? topic->bytes - goal : 0;
 }
 
+/* ---- From level 6 on. It remembers no sweep, and histories are too short for the bounds of work. ---- */
+
+struct room {
+    uint32_t topic_id;
+    bool for_request;
+    bool dropping;
+    uint64_t request_bytes;
+    uint64_t bytes; /* Of the topic, without the chosen messages. */
+    uint32_t count;
+    bool chosen[NAIVE_MESSAGES + 1];
+};
+
+static bool fits(const struct naive *naive, const struct room *room)
+{
+    return room->bytes + room->request_bytes <= naive->topics[room->topic_id].bytes_max;
+}
+
+static void choose(const struct naive *naive, struct room *room, uint64_t position)
+{
+    if ((room->count >= EXPIRE_MAX ||
+         room->count * publishers_of(naive, room->topic_id) >= 10000) &&
+        (!room->for_request || fits(naive, room)))
+        return;
+    room->chosen[position] = true;
+    room->count++;
+    room->bytes -= naive->messages[naive->at[position]].size;
+}
+
+static void choose_needed(const struct naive *naive, struct room *room)
+{
+    const struct naive_topic *topic = &naive->topics[room->topic_id];
+    uint64_t fixed = topic->scheduled_bytes;
+    for (uint64_t p = 1; p <= naive->sequence; p++) {
+        if (!is_kept(naive, room->topic_id, p) || room->chosen[p])
+            continue;
+        uint64_t size = naive->messages[naive->at[p]].size;
+        uint64_t space = topic->bytes_max > fixed ? topic->bytes_max - fixed : 0;
+        uint64_t used = room->bytes - fixed;
+        bool begins = !room->for_request && used > space - space / 10;
+        if (fits(naive, room) ? !(room->dropping || begins) || used <= space - space / 5
+                              : room->request_bytes > space)
+            return;
+        if (somebody_has(naive, p, NAIVE_OPEN)) {
+            fixed += size;
+            continue;
+        }
+        if (fits(naive, room) && used - size < space - space / 5)
+            return;
+        room->dropping = true;
+        choose(naive, room, p);
+    }
+}
+
+static void make_room(struct naive *naive, struct room *room, struct command_result *result)
+{
+    const struct naive_topic *topic = &naive->topics[room->topic_id];
+    uint64_t goal = topic->bytes - excess_of(naive, room->topic_id, room->request_bytes);
+    room->bytes = topic->bytes;
+    if (topic->bytes_max == 0 || (room->request_bytes > 0 &&
+                                  topic->scheduled_bytes + room->request_bytes > topic->bytes_max))
+        return;
+    for (uint64_t p = 1; p <= naive->sequence && room->bytes > goal; p++)
+        if (is_kept(naive, room->topic_id, p) && publishers_of(naive, room->topic_id) > 0 &&
+            nobody_needs(naive, p, UINT64_MAX))
+            choose(naive, room, p);
+    if (topic->when_full == WHEN_FULL_DROP_OLDEST && naive->twist != TWIST_NOTHING_DROPPED)
+        choose_needed(naive, room);
+    if (room->for_request && !fits(naive, room))
+        return;
+    for (uint64_t p = 1; p <= naive->sequence; p++)
+        if (room->chosen[p]) {
+            result->dropped += naive_drop(naive, p);
+            naive_remove(naive, p);
+        }
+    result->count = room->count;
+}
+
+/* ---- The commands ---- */
+
 struct command_result naive_expire(struct naive *naive, const struct command_expire *expire)
 {
     struct naive_topic *topic = naive_topic(naive, expire->topic_id);
@@ -214,6 +293,13 @@ struct command_result naive_expire(struct naive *naive, const struct command_exp
         return naive_answer(naive, ERR_INVALID);
     step.result.id = expire->topic_id;
     step.result.topic_id = expire->topic_id;
+    if (expire->mode >= EXPIRE_EXCESS && naive->has_level_6) {
+        struct room room = {.topic_id = expire->topic_id,
+                            .dropping = expire->mode == EXPIRE_DROPPING,
+                            .request_bytes = expire->room_bytes};
+        make_room(naive, &room, &step.result);
+        return step.result;
+    }
     if (expire->mode == EXPIRE_EXCESS)
         step.freed_max = excess_of(naive, expire->topic_id, expire->room_bytes);
     if (expire->mode != EXPIRE_EXCESS || step.freed_max > 0)
@@ -228,6 +314,11 @@ uint32_t naive_make_room(struct naive *naive, uint32_t topic_id, uint64_t bytes)
         .topic_id = topic_id, .upto = UINT64_MAX, .mode = EXPIRE_EXCESS};
     struct step step = {
         .command = &expire, .freed_max = excess_of(naive, topic_id, bytes), .skipped_max = 64};
+    if (naive->has_level_6 && naive->twist != TWIST_NO_ROOM_MADE) {
+        struct room room = {.topic_id = topic_id, .for_request = true, .request_bytes = bytes};
+        make_room(naive, &room, &step.result);
+        return step.result.dropped;
+    }
     if (bytes > topic->bytes_max || topic->bytes > topic->bytes_max || step.freed_max == 0 ||
         naive->twist == TWIST_NO_ROOM_MADE)
         return 0;

@@ -136,6 +136,8 @@ struct command_result naive_messages(struct naive *naive, const struct message *
         if (message->schedule_ms <= naive->clock_ms || naive->twist == TWIST_SCHEDULED_AT_ONCE) {
             message->position = id;
             naive->at[id] = id;
+        } else if (naive->has_level_6) {
+            naive->topics[message->topic_id].scheduled_bytes += message->size;
         }
         if (i == 0) {
             result.id = id;
@@ -160,6 +162,12 @@ static uint64_t first_due(const struct naive *naive, uint32_t topic_id, uint64_t
     return first;
 }
 
+void naive_unschedule(struct naive *naive, const struct naive_message *message)
+{
+    uint64_t *bytes = &naive->topics[message->topic_id].scheduled_bytes;
+    *bytes -= message->size < *bytes ? message->size : *bytes;
+}
+
 struct command_result naive_release(struct naive *naive, const struct command_release *release)
 {
     struct command_result result = naive_answer(naive, 0);
@@ -173,6 +181,7 @@ struct command_result naive_release(struct naive *naive, const struct command_re
     while (result.count < release->count_max &&
            (id = first_due(naive, release->topic_id, upto_ms)) != 0) {
         uint64_t position = ++naive->sequence;
+        naive_unschedule(naive, &naive->messages[id]);
         naive->messages[id].position = position;
         naive->at[position] = id;
         if (result.count++ == 0)

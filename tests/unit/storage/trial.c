@@ -276,6 +276,10 @@ static void do_expire(struct trial *trial)
     if (trial->naive->has_level_5 && below(trial, 2) == 0) {
         expire.mode = below(trial, 3) == 0 ? EXPIRE_DISCARDED : EXPIRE_EXCESS;
         expire.room_bytes = below(trial, 30000);
+        if (trial->naive->has_level_6 && expire.room_bytes % 5 == 0)
+            expire.mode = EXPIRE_DROPPING;
+        if (expire.room_bytes % 2 == 0)
+            expire.room_bytes = 0;
     }
     if (below(trial, 8) == 0)
         expire.from = below(trial, (uint32_t)trial->naive->sequence + 1);
