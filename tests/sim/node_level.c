@@ -56,8 +56,7 @@ void node_level_check(struct node *node)
             known[i] = FEATURE_LEVEL_KNOWN;
     }
     /* Half of the worlds whose topics have limits hold the level that makes room without a plan. */
-    if (node->world->options.seed % 8 == 4 && !node->world->members_change &&
-        node->world->options.script == NULL)
+    if (node->world->options.seed % 8 == 4 && !node->world->members_change)
         known[0] = FEATURE_LEVEL_ROOM - 1;
     const struct command_level next = {
         .level = feature_level_next(catalog_identity(node->catalog)->level, known, count),
