@@ -115,9 +115,11 @@ int search_match_deliveries(struct search *search, const struct message *message
     const struct message_query *query = search->query;
     *ret_processed_ms = 0;
     search->unchecked_looks += search->publisher_count;
-    /* A message is scheduled even if its topic has no publishers. */
-    *ret_matches = (query->states >> DELIVERY_SCHEDULED & 1u) != 0 && position == 0 &&
-                   !failure_filter_is_set(query->failure) && !message_query_by_processed(query);
+    /* Even without deliveries a message is scheduled, and a cancelled one is discarded. */
+    bool by_state = !failure_filter_is_set(query->failure) && !message_query_by_processed(query);
+    bool discarded = by_state && (query->states >> DELIVERY_DISCARDED & 1u) != 0 &&
+                     message->cancelled && query->publisher_id == 0;
+    *ret_matches = by_state && (query->states >> DELIVERY_SCHEDULED & 1u) != 0 && position == 0;
     for (uint32_t i = 0; !*ret_matches && i < search->publisher_count; i++) {
         struct search_publisher *publisher = &search->publishers[i];
         struct delivery delivery;
@@ -126,6 +128,7 @@ int search_match_deliveries(struct search *search, const struct message *message
             continue;
         if (rc != 0)
             return rc;
+        discarded = false; /* Its deliveries decide. */
         if (!is_asked(query, &delivery))
             continue;
         if (!message_query_by_processed(query))
@@ -133,7 +136,7 @@ int search_match_deliveries(struct search *search, const struct message *message
         else if (delivery.processed_ms > *ret_processed_ms)
             *ret_processed_ms = delivery.processed_ms;
     }
-    *ret_matches |= *ret_processed_ms != 0;
+    *ret_matches |= discarded || *ret_processed_ms != 0;
     return 0;
 }
 

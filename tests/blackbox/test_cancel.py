@@ -64,6 +64,15 @@ def test_a_discard_takes_it_out_of_a_later_backlog(node, receiver):
     assert receiver.counts() == {last: 1}
 
 
+def test_a_search_finds_it_without_publishers(node):
+    node.topic()
+    message = cancelled(node)
+    publish(node, "a")
+    for more in ("", "&topic=orders", "&state=delivered"):
+        assert [each["id"] for each in node.messages(f"state=discarded{more}")] == [message]
+    assert node.messages("state=dead") == []
+
+
 def test_by_key(node, receiver):
     node.topic()
     publisher = node.publisher(receiver.url, active=False)["id"]

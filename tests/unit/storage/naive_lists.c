@@ -83,11 +83,14 @@ static uint64_t asked(const struct naive *naive, const struct message_query *que
     if ((query->states >> DELIVERY_SCHEDULED & 1u) != 0 && message->position == 0)
         return by_message && (query->publisher_id == 0 ||
                               naive->publishers[query->publisher_id].topic_id == message->topic_id);
+    bool alone = by_message && message->cancelled && query->publisher_id == 0;
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
         uint64_t ms = delivery_asked(naive, query, message, id);
         latest = ms > latest ? ms : latest;
+        alone =
+            alone && !(naive->publishers[id].exists && naive_wants(naive, id, message->position));
     }
-    return latest;
+    return alone ? is_in(query, DELIVERY_DISCARDED) : latest;
 }
 
 static struct search_cursor place_of(const struct naive *naive, const struct message_query *query,
