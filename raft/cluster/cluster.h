@@ -165,9 +165,9 @@ uint64_t cluster_lease_until_ms(const struct cluster *cluster);
  * ERR_BUSY (a transfer is in progress), ERR_NOT_FOUND (no such other voter), ERR_UNAVAILABLE (no
  * other voter is connected). */
 int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done done, void *context);
-/* The same to any voter, because work of this node hangs. It fails if that work goes on before a
+/* The same, because work of this node hangs. It fails if that work goes on before a
  * member was asked. */
-int cluster_transfer_for_stall(struct cluster *cluster, const struct stall *stall,
+int cluster_transfer_for_stall(struct cluster *cluster, uint32_t node_id, const struct stall *stall,
                                cluster_done done, void *context);
 
 enum cluster_member_status {

@@ -83,10 +83,10 @@ int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done don
     return 0;
 }
 
-int cluster_transfer_for_stall(struct cluster *cluster, const struct stall *stall,
+int cluster_transfer_for_stall(struct cluster *cluster, uint32_t node_id, const struct stall *stall,
                                cluster_done done, void *context)
 {
-    int rc = cluster_transfer(cluster, 0, done, context);
+    int rc = cluster_transfer(cluster, node_id, done, context);
     if (rc != 0)
         return rc;
     cluster->transfer.stall = stall;
@@ -185,7 +185,8 @@ static void watch_disk(struct cluster *cluster, uint64_t now_ms)
         cluster_fail(cluster, &error);
         return;
     }
-    if (cluster_transfer_for_stall(cluster, &cluster->appends, on_stall_transferred, cluster) == 0)
+    if (cluster_transfer_for_stall(cluster, 0, &cluster->appends, on_stall_transferred, cluster) ==
+        0)
         LOG_WARN("raft", "a write to the log is stalled; transferring leadership",
                  FIELD_U64("ms", stalled));
 }

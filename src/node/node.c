@@ -184,8 +184,8 @@ static int start(struct node *node, struct error *error)
     rc = node_open_cluster(node, error);
     if (rc != 0)
         return rc;
-    store_watch_start(&node->watch, &node->loop, node->cluster,
-                      node->settings->election_timeout_ms);
+    store_watch_start(&node->watch, &node->loop, node->cluster, gateway_peers(node->gateway),
+                      node->catalog, node->settings->election_timeout_ms);
     node_make_service(node);
     return node_open_http(node, error);
 }
