@@ -51,7 +51,9 @@ const struct subcommand command_compact = {
     .name = "compact",
     .summary = "rewrite a stopped node's files without removed data",
     .detail = "It gives the space back, and meanwhile needs room for a copy of what is left. It "
-              "may be interrupted at any time. In a cluster, compact one member after the other.",
+              "may be interrupted at any time. In a cluster, compact one member after the other. "
+              "A message that retention has removed stays if it shares a record with stored ones; "
+              "erasing its key ends that.",
     .flags = compact_flags,
     .example = "postoffice compact --data-dir /var/lib/postoffice",
     .run = compact,
