@@ -121,6 +121,7 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         scheduler_passed replay_passes_filter pipeline_erased
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
+        state_hash_add state_hash_subtract machine_write_deferred command_shares apply_purge
         attempt_history_leaves_doubt pipeline_admit link_judge link_apply)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
@@ -154,7 +155,7 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         repeat-unmarked doubt-unread half-delivered waiting-unasked
         pause-ignored decision-dropped outage-counted
         gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
-        replay-unfiltered erasure-unheard
+        replay-unfiltered erasure-unheard purge-unbounded shares-ignored
         retention-unasked retention-idle passing-unheard purge-leaves counters-drift deferred-lost
         level-unasked batch-apart follower-overtakes)
     sim_mutant(${mutant} 200 --members stay)

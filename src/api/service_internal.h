@@ -18,6 +18,15 @@ struct customer_test {
     uint32_t topic_id; /* 0: the slot is free. */
 };
 
+/* Where the last step of an erasure goes on when its request is repeated: service_selection.c. */
+struct erasure_bookmark {
+    uint32_t topic_id;
+    uint64_t key; /* key_hash() */
+    uint64_t from;
+    uint64_t until_ms;
+};
+enum { ERASURE_BOOKMARKS = 16 };
+
 struct service {
     struct service_parts parts;
     struct customer_test customer_tests[CUSTOMER_TESTS];
@@ -46,6 +55,7 @@ struct service {
         bool reading;
         uint64_t warned_ms;
     } keys;
+    struct erasure_bookmark bookmarks[ERASURE_BOOKMARKS];
     uint32_t token_removals; /* So many are in flight. */
     uint64_t published;
     uint64_t published_bytes;

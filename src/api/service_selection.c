@@ -1,8 +1,8 @@
 /* Cancels or erases the messages that a request selects.
  *
  * A request goes through a plan: for each kind of record it reads a page and proposes a command for
- * it, until none is left. So neither a view nor a log entry is long. Nothing remembers a request that
- * breaks off; repeating it does the rest. */
+ * it, until none is left. So neither a view nor a log entry is long. If a request breaks off,
+ * repeating it does the rest. Only the scan of runs, which grows with the store, leaves a bookmark. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -13,8 +13,9 @@
 #include <stdlib.h>
 
 enum {
-    /* A request that has found messages is answered after this time, because the client waits. */
+    /* A request that has made progress is answered after this time, because the client waits. */
     WORK_MS = 3000,
+    BOOKMARK_MS = 60 * 1000,
     /* The deliveries that one command settles, unless one message has more. */
     DELIVERIES_MAX = 4096,
 };
@@ -90,7 +91,10 @@ static int find_messages(struct work *work, struct view *view, const struct topi
         return rc;
     for (uint32_t i = 0; i < found.count; i++)
         work->page.ids[work->page.count++] = found.messages[i].message.id;
-    work->page.from = found.next.id;
+    if (work->type == COMMAND_ERASE)
+        work->page.count = query_rewritable(view, work->page.ids, found.count);
+    work->page.from =
+        work->page.count < found.count ? work->page.ids[work->page.count - 1] : found.next.id;
     return 0;
 }
 
@@ -126,6 +130,46 @@ static bool is_needed(const struct work *work, enum record_kind kind)
     return kind != RECORDS_RUNS || work->selection.id == 0;
 }
 
+/* Returns false if all bookmarks are in use. */
+static bool bookmark_put(const struct work *work)
+{
+    for (unsigned i = 0; i < ERASURE_BOOKMARKS; i++) {
+        struct erasure_bookmark *mark = &work->service->bookmarks[i];
+        if (mark->until_ms > clock_ms())
+            continue;
+        *mark = (struct erasure_bookmark){.topic_id = work->topic_id,
+                                          .key = key_hash(work->selection.key),
+                                          .from = work->page.from,
+                                          .until_ms = clock_ms() + BOOKMARK_MS};
+        return true;
+    }
+    return false;
+}
+
+/* Returns where the scan of runs begins. */
+static uint64_t bookmark_take(const struct work *work)
+{
+    for (unsigned i = 0; i < ERASURE_BOOKMARKS; i++) {
+        struct erasure_bookmark *mark = &work->service->bookmarks[i];
+        if (mark->until_ms <= clock_ms() || mark->topic_id != work->topic_id ||
+            mark->key != key_hash(work->selection.key))
+            continue;
+        mark->until_ms = 0;
+        return mark->from;
+    }
+    return 0;
+}
+
+/* Returns whether the time is up, and a repetition would get further. */
+static bool pauses(const struct work *work)
+{
+    if (clock_ms() <= work->deadline_ms)
+        return false;
+    if (plan[work->step] == RECORDS_RUNS)
+        return work->page.from != 0 && bookmark_put(work);
+    return plan[work->step] == RECORDS_MESSAGES && work->count > 0;
+}
+
 static bool on_page(struct service_read *read);
 
 /* Reads the next page, as of this log entry at least, or answers. */
@@ -133,11 +177,12 @@ static void go_on(struct work *work, uint64_t index)
 {
     while (work->step < PLAN_STEPS && !is_needed(work, plan[work->step]))
         work->step++;
-    if (work->step == PLAN_STEPS || (plan[work->step] == RECORDS_MESSAGES && work->count > 0 &&
-                                     clock_ms() > work->deadline_ms)) {
+    if (work->step == PLAN_STEPS || pauses(work)) {
         finish(work, 0, NULL);
         return;
     }
+    if (plan[work->step] == RECORDS_RUNS && work->page.from == 0)
+        work->page.from = bookmark_take(work);
     struct service_read *read = service_read_new(work->service, work->ticket, run_page);
     read->pool = work->service->parts.searches;
     read->data = work;

@@ -3,6 +3,7 @@
 #include "base/bounds.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "storage/model/command_share.h"
 #include "storage/model/feature_level.h"
 
 #include <assert.h>
@@ -31,6 +32,7 @@ struct batch {
     size_t capacity;
     uint32_t takers;  /* Commands that take ids. */
     uint32_t patient; /* Commands that may wait for others. */
+    uint32_t shares;  /* command_shares() */
 };
 
 STAILQ_HEAD(batches, batch);
@@ -120,6 +122,7 @@ static struct batch *batch_new(struct proposer *proposer)
         batch->count = 0;
         batch->takers = 0;
         batch->patient = 0;
+        batch->shares = 0;
         batch->bytes.length = 0;
         return batch;
     }
@@ -136,10 +139,15 @@ static void batch_done(struct proposer *proposer, struct batch *batch)
         batch_free(batch);
 }
 
+static bool is_full(const struct batch *batch)
+{
+    return batch->bytes.length >= BOUND_ENTRY_BYTES_TARGET || batch->shares >= ENTRY_SHARES;
+}
+
 struct encoder *proposer_begin(struct proposer *proposer)
 {
     struct batch *batch = proposer->open;
-    if (batch == NULL || batch->bytes.length >= BOUND_ENTRY_BYTES_TARGET) {
+    if (batch == NULL || is_full(batch)) {
         batch = batch_new(proposer);
         STAILQ_INSERT_TAIL(&proposer->waiting, batch, link);
         proposer->open = batch;
@@ -212,6 +220,7 @@ void proposer_end(struct proposer *proposer, proposal_done done, void *context, 
     if ((command.flags & COMMAND_KEYED) != 0 && proposer->tells_keys_max)
         command_set_keys_max(&batch->bytes, proposer->begun, proposer->keys_max);
     proposer->waiting_bytes += batch->bytes.length - proposer->begun;
+    batch->shares += command_shares(&command);
     if (command_takes_ids(command.type)) {
         batch->takers++;
         proposer->takers++;
@@ -271,7 +280,7 @@ static bool is_held(const struct proposer *proposer)
         return true;
     return !STAILQ_EMPTY(&proposer->submitted) && proposer->last_count >= proposer->crowd &&
            batch->count < proposer->last_count && batch->count < 2 * proposer->crowd &&
-           batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
+           !is_full(batch);
 }
 
 static bool is_gathering(const struct proposer *proposer, uint64_t now_ms)

@@ -295,6 +295,8 @@ struct traces {
 };
 /* Examines about BOUND_READ_RECORDS. Errors: ERR_CONFLICT if such a replay is still selecting. */
 int query_traces(struct view *view, struct traces *traces, struct error *error);
+/* Returns how many of these messages, one at least, lie in runs that one entry may rewrite. */
+uint32_t query_rewritable(struct view *view, const uint64_t *ids, uint32_t count);
 
 /* Returns the keys of the messages that were recovered from an origin host, in ascending order. */
 int query_recovered(struct view *view, const uint8_t origin[8], struct arena *arena,

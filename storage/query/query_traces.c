@@ -121,5 +121,27 @@ int query_traces(struct view *view, struct traces *traces, struct error *error)
     cursor_close(&cursor);
     body_reader_close(&walk.bodies);
     encoder_close(&walk.quoted);
+    uint32_t count = traces->kind == RECORDS_RUNS
+                         ? query_rewritable(view, traces->ids, traces->count)
+                         : traces->count;
+    if (count < traces->count)
+        traces->from = traces->ids[count];
+    traces->count = count;
     return rc == ERR_END ? 0 : rc;
+}
+
+uint32_t query_rewritable(struct view *view, const uint64_t *ids, uint32_t count)
+{
+    struct body_reader reader = {0};
+    uint64_t bytes = 0;
+    uint64_t run_id = 0;
+    uint32_t taken = 0;
+    bool open = body_reader_open(&view->transaction, &reader, NULL) == 0;
+    for (; taken < count && bytes < BOUND_MAINTENANCE_BYTES; taken++)
+        if (open && body_run_at(&reader, ids[taken], NULL) == 0 && reader.first_id != run_id) {
+            run_id = reader.first_id;
+            bytes += reader.run.records_bytes;
+        }
+    body_reader_close(&reader);
+    return taken;
 }

@@ -14,6 +14,7 @@ import pytest
 from cluster import Cluster, ClusterWriters
 from marks import slow
 from node import SANITIZED, Node, wait_until
+from test_erase import PERSON, erase, places, share_large_records
 from test_rules import metric
 from volume import MIB, Volume
 
@@ -137,6 +138,24 @@ def test_leader_whose_store_hangs_gives_way(cluster, receiver, writers):
     wait_until(lambda: leader.has_said(STORE_HANGS), "it says why")
     leader.repair()
     settle(cluster, receiver, writers, 1)
+
+
+def test_an_erasure_that_outlasts_its_request_goes_on(tmp_path, shim):
+    node = FaultyNode(tmp_path / "faults", shim)
+    try:
+        node.start()
+        node.topic(retention_seconds=1)
+        node.topic("kept")
+        share_large_records(node, "orders")
+        wait_until(lambda: not node.messages("topic=orders"), "retention has removed them")
+        node.strike("stall", "/data/log/")
+        threading.Timer(5, node.repair).start()
+        answer = node.post("/api/topics/orders/erase", {"key": PERSON})
+        assert answer.json()["data"] == {"messages": 0, "complete": False}
+        assert places(node) == ["backup"]
+        assert erase(node) == 0 and places(node) == []
+    finally:
+        node.close()
 
 
 def test_leader_stays_when_a_disk_that_all_share_returns(cluster, receiver, writers):

@@ -86,6 +86,26 @@ def test_what_retention_has_left_in_a_shared_record(node):
     assert node.message(kept)["payload"] == "bob@example.com"
 
 
+def share_large_records(node, topic):
+    """Stores the person in 40 records, of 8 MB together."""
+    other = json.dumps({"topic": "kept", "payload": "x" * 200_000})
+    own = json.dumps({"topic": topic, "key": PERSON, "payload": 1})
+    for _ in range(40):
+        node.post("/api/messages/batch", f"{own}\n{other}", {"content-type": "application/x-ndjson"})
+
+
+def test_large_records_are_rewritten_in_several_entries(node):
+    def entries():
+        return node.get("/api/cluster").json()["data"]["commit_index"]
+
+    node.topic()
+    node.topic("kept")
+    share_large_records(node, "orders")
+    before = entries()
+    assert erase(node) == 40
+    assert entries() - before >= 2 and places(node) == []
+
+
 @pytest.mark.parametrize("ordering", ["key", "strict"])
 def test_a_message_in_flight_is_not_sent_again(node, new_receiver, ordering):
     receiver = new_receiver(hang)

@@ -65,6 +65,8 @@
     X(RETENTION_UNASKED, "retention-unasked", "retention removes what publishers still need")      \
     X(RETENTION_IDLE, "retention-idle", "retention removes nothing")                               \
     X(PASSING_UNHEARD, "passing-unheard", "a leader grants messages that were dropped")            \
+    X(PURGE_UNBOUNDED, "purge-unbounded", "one entry removes all rows of a deleted publisher")     \
+    X(SHARES_IGNORED, "shares-ignored", "an entry gathers commands whatever their work")           \
     X(PURGE_LEAVES, "purge-leaves", "outcomes of a deleted publisher are left behind")             \
     X(DELETION_UNHEARD, "deletion-unheard", "a leader goes on sending to a deleted publisher")     \
     X(COUNTERS_DRIFT, "counters-drift", "discarded messages count as backlog")                     \

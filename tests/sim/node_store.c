@@ -140,12 +140,14 @@ static void on_apply(struct event *event)
     node->applying = applying->next;
     if (node->applying == NULL)
         node->applying_end = &node->applying;
+    oracle_work_begins();
     int rc = store_apply(node->store, applying->entry.index, applying->entry.payload, &arena,
                          &results, &count, &error);
     if (rc != 0 || store_damage(node->store, &error)) {
         damage_met(node, &error);
     } else {
         trace(world, TRACE_APPLY, node->id, applying->entry.index, count, 0);
+        oracle_work_ends(world, &applying->entry, results, count);
         ledger_applied(world->ledger, node, &applying->entry, results, count);
         notify_applied(node, &applying->entry, results, count, &arena);
         node_level_applied(node);

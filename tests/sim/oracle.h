@@ -16,6 +16,7 @@
  *   in the log: filters, orderings, attempt limits (ledger_delivery.c); replays
  *     take exactly what they were asked for (ledger_replay.c); only unneeded or
  *     deleted messages are removed (ledger_topics.c)
+ *   no entry changes more rows than its bound (oracle_work.c)
  *   after every entry all counters equal those of the naive model
  *   at the end nothing acknowledged is lost, all is delivered, nothing is left of
  *     what was deleted, and all nodes agree */
@@ -30,6 +31,7 @@
 struct node;
 struct world;
 struct delivery_send;
+struct command_result;
 struct copy_head;
 struct options_version;
 
@@ -120,5 +122,10 @@ void oracle_gave_up(struct world *world, const char *text);
 /* Compares a node's store with the naive model, if it has applied as much. `deep` compares every
  * message. */
 void oracle_compare(struct node *node, bool deep);
+
+/* Call these around the store's apply of an entry. */
+void oracle_work_begins(void);
+void oracle_work_ends(struct world *world, const struct entry *entry,
+                      const struct command_result *results, uint32_t count);
 
 #endif

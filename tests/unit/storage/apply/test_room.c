@@ -172,6 +172,19 @@ static void test_too_much_work_is_left_to_the_background(void **state)
     assert_int_equal(publish(1000, WANTED).code, 0);
 }
 
+static void test_the_requests_of_an_entry_share_its_work(void **state)
+{
+    enum { PUBLISHERS = 200, MESSAGES = 2000 };
+    (void)state;
+    begin(WHEN_FULL_FORGET_SETTLED, MESSAGES, PUBLISHERS, FILTER);
+    publish(MESSAGES, EXCLUDED);
+    for (int i = 0; i < MESSAGES; i++)
+        encode_messages(&entry, NOW, 1, 1, WANTED);
+    assert_int_equal(apply().room_bytes, SIZE);
+    uint64_t taken = publish(1, WANTED).id - MESSAGES;
+    assert_in_range(taken * PUBLISHERS, ROOM_ENTRY_WORK / 2, ROOM_ENTRY_WORK);
+}
+
 /* Returns how much is kept of a long answer to a new message. It looks only at every hundredth, because that commits. */
 static size_t answer_kept(void)
 {
@@ -242,6 +255,7 @@ int main(void)
         cmocka_unit_test_teardown(test_what_is_no_longer_needed_is_swept_again, end),
         cmocka_unit_test_teardown(test_a_backlog_at_many_publishers_is_dropped_at_once, end),
         cmocka_unit_test_teardown(test_too_much_work_is_left_to_the_background, end),
+        cmocka_unit_test_teardown(test_the_requests_of_an_entry_share_its_work, end),
         cmocka_unit_test_teardown(test_answers_have_a_bound_of_their_own, end),
         cmocka_unit_test(test_ranges_are_part_of_the_true_set),
     };
