@@ -76,24 +76,10 @@ struct backend_publisher_create {
     bool from_now;
 };
 
-/* These bits say which options a change of a topic sets. */
-enum backend_topic_given {
-    TOPIC_GIVES_ORIGIN_HOST = 1 << 0,
-    TOPIC_GIVES_RECOVERY = 1 << 1,
-    TOPIC_GIVES_RETENTION = 1 << 2,
-    TOPIC_GIVES_BACKLOG = 1 << 3,
-    TOPIC_GIVES_INDEXED = 1 << 4,
-    TOPIC_GIVES_WHEN_FULL = 1 << 5,
-    TOPIC_GIVES_INBOX = 1 << 6,
-    TOPIC_GIVES_INBOX_SECRET = 1 << 7,
-    TOPIC_GIVES_INBOX_HEADERS = 1 << 8,
-    TOPIC_GIVES_INBOX_ID = 1 << 9,
-    TOPIC_GIVES_PUBLISHERS = 1 << 10,
-};
 struct backend_topic_change {
     struct slice name;
     struct slice if_match;        /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given;               /* enum backend_topic_given */
+    uint64_t given;               /* For options_merge(). */
     struct topic_options options; /* The name cannot be changed. */
     bool compares;                /* Nothing is changed, and the result has `publishers.changes`. */
 };
@@ -102,8 +88,8 @@ struct backend_topic_change {
 struct backend_publisher_change {
     uint32_t id;
     struct slice if_match; /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given;        /* For publisher_options_merge(). */
-    uint32_t blank;        /* Those of them that get the default of the publisher's type. */
+    uint64_t given;        /* For options_merge(). */
+    uint64_t blank;        /* Those of them that get the default of the publisher's type. */
     struct publisher_options options;
     bool gives_active;
     bool active;

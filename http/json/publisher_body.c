@@ -28,9 +28,6 @@ static void add_conflict(const struct publisher_options *options, struct problem
 
 static const char *const names[] = {"topic", "type", "active", "from_now", PUBLISHER_OPTION_NAMES};
 static_assert(sizeof names / sizeof *names - 1 <= BODY_FIELDS_MAX, "a body can hold all options");
-static_assert(sizeof(const char *[]){PUBLISHER_OPTION_NAMES} / sizeof *names - 1 <=
-                  8 * sizeof((struct backend_publisher_change *)NULL)->given,
-              "each option has a bit");
 
 void request_body_publisher(struct slice body, struct arena *arena, struct problem *problem,
                             struct backend_publisher_create *ret_create)
@@ -49,7 +46,7 @@ void request_body_publisher(struct slice body, struct arena *arena, struct probl
         publisher_options_init_link(&ret_create->options);
     body_fields_boolean(&fields, "active", BODY_OPTIONAL, &ret_create->active);
     body_fields_boolean(&fields, "from_now", BODY_OPTIONAL, &ret_create->from_now);
-    publisher_options_read(&fields, false, &ret_create->options);
+    options_read(&publisher_option_table, &fields, false, &ret_create->options);
     add_conflict(&ret_create->options, problem);
 }
 
@@ -68,8 +65,8 @@ void request_body_publisher_change(struct slice body, struct arena *arena, struc
     ret_change->gives_active =
         body_fields_value(&fields, "active") != NULL &&
         body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_change->active);
-    ret_change->given = publisher_options_read(&fields, true, &ret_change->options);
-    ret_change->blank = ret_change->given & publisher_options_blank(&fields);
+    ret_change->given = options_read(&publisher_option_table, &fields, true, &ret_change->options);
+    ret_change->blank = ret_change->given & options_blank(&publisher_option_table, &fields);
     add_conflict(&ret_change->options, problem);
 }
 

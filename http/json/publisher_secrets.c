@@ -85,15 +85,15 @@ static bool same_origin(struct slice a, struct slice b)
                                  endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
 }
 
-static bool is_kept(const struct publisher_options *options, uint32_t given,
+static bool is_kept(const struct publisher_options *options, uint64_t given,
                     const struct option_info *option)
 {
-    return option_is_set(option, options) && !publisher_options_gives(given, option);
+    return option_is_set(option, options) && !option_is_in(given, option);
 }
 
 /* Returns a stored credential that the target would get. With OAuth the target gets a token that
  * the client secret has bought. The signing secret and the client's key never leave the node. */
-static const char *kept_credential(const struct publisher_options *options, uint32_t given)
+static const char *kept_credential(const struct publisher_options *options, uint64_t given)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
         if ((option->traits & OPTION_SENT) != 0 && is_kept(options, given, option))
@@ -105,7 +105,7 @@ static const char *kept_credential(const struct publisher_options *options, uint
 
 /* Puts the stored target in place of its mask. Returns NULL, or what is wrong. */
 static const char *keep_target(struct publisher_options *options,
-                               const struct publisher_options *stored, uint32_t given,
+                               const struct publisher_options *stored, uint64_t given,
                                struct arena *arena)
 {
     bool kept = is_kept(options, given, publisher_option_find("target"));
@@ -121,11 +121,11 @@ static const char *keep_target(struct publisher_options *options,
 }
 
 const char *publisher_secrets_moved(const struct publisher_options *options,
-                                    const struct publisher_options *stored, uint32_t given,
+                                    const struct publisher_options *stored, uint64_t given,
                                     struct slice given_headers)
 {
     struct publisher_options masked = *options;
-    if (publisher_options_gives(given, publisher_option_find("headers")))
+    if (option_is_in(given, publisher_option_find("headers")))
         masked.headers = given_headers;
     bool same_target = slice_equal(options->target, stored->target);
     bool same_server = slice_equal(options->oauth_token_url, stored->oauth_token_url);
@@ -142,7 +142,7 @@ const char *publisher_secrets_moved(const struct publisher_options *options,
 }
 
 const char *publisher_secrets_keep(struct publisher_options *options,
-                                   const struct publisher_options *stored, uint32_t given,
+                                   const struct publisher_options *stored, uint64_t given,
                                    struct arena *arena, const char **ret_text)
 {
     *ret_text = keep_target(options, stored, given, arena);

@@ -23,13 +23,13 @@ void publisher_secrets_tell_mask(const struct publisher_options *options, struct
  * credential goes to another server. `options` is the result of a change, `given` what its request
  * has given. Returns NULL, or the wrong field and a static text. */
 const char *publisher_secrets_keep(struct publisher_options *options,
-                                   const struct publisher_options *stored, uint32_t given,
+                                   const struct publisher_options *stored, uint64_t given,
                                    struct arena *arena, const char **ret_text);
 
 /* Returns a stored credential that such a change would use for any other URL or OAuth grant, or NULL.
  * `given_headers` are those of the request, with their masks. */
 const char *publisher_secrets_moved(const struct publisher_options *options,
-                                    const struct publisher_options *stored, uint32_t given,
+                                    const struct publisher_options *stored, uint64_t given,
                                     struct slice given_headers);
 
 #endif

@@ -1,39 +1,16 @@
-#include "http/json/inbox_options.h"
 #include "http/json/publisher_secrets.h"
 #include "http/json/target.h"
+#include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
 
-static void write_indexed(struct json_writer *json, struct slice list)
-{
-    struct slice pointer;
-    json_write_name(json, "indexed_fields");
-    json_write_begin(json, '[');
-    while (text_list_next(&list, &pointer) == 0)
-        json_write_text(json, pointer);
-    json_write_end(json, ']');
-}
-
 /* `messages` does not count those that retention has removed. */
 static void write_members(struct json_writer *json, const struct topic *topic)
 {
-    struct arena arena = {0};
     json_member_u64(json, "id", topic->id);
     json_member_text(json, "name", topic->options.name);
-    json_member_text_or_null(json, "origin_host",
-                             target_masked(topic->options.origin_host, &arena));
-    arena_close(&arena);
-    json_member_boolean(json, "recovery_enabled", topic->options.recovery_enabled);
-    json_member_u64_or_null(json, "retention_seconds", topic->options.retention_seconds);
-    json_member_u64_or_null(json, "max_backlog_bytes", topic->options.max_backlog_bytes);
-    enum when_full when_full = topic->options.when_full;
-    json_member_string(
-        json, "when_full",
-        when_full_words[when_full == WHEN_FULL_DEFAULT ? WHEN_FULL_FORGET_SETTLED : when_full]);
-    json_member_u64_or_null(json, "max_publishers", topic->options.max_publishers);
-    write_indexed(json, topic->options.indexed_fields);
-    inbox_options_write(json, &topic->options.inbox);
+    topic_options_write(json, &topic->options);
     json_member_time(json, "created_at", topic->created_ms);
     json_member_u64(json, "messages", topic->messages - topic->gone);
     json_member_u64(json, "scheduled", topic->scheduled);

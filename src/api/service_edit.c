@@ -17,10 +17,9 @@
 #include "base/bounds.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "http/json/inbox_options.h"
 #include "http/json/publisher_options.h"
 #include "http/json/publisher_secrets.h"
-#include "http/json/target.h"
+#include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "src/targets/link_target.h"
 #include "src/targets/signature.h"
@@ -174,20 +173,13 @@ static void propose_topic(struct service_edit *edit, const struct topic *topic,
                           struct command_topic_update *update)
 {
     struct encoder names = {0};
-    const char *detail;
-    const char *field = inbox_options_merge(&update->options.inbox, &edit->topic.options.inbox,
-                                            edit->topic.given, clock_wall_ms(), &detail);
-    if (field != NULL) {
-        refuse(edit, ERR_INVALID, field, detail);
-        return;
-    }
     options_list_changes(&names, &topic_option_table, &topic->options, &update->options);
     if (edit->topic.compares) {
         answer_comparison(edit, &names);
         return;
     }
     /* Clients cannot compare secrets, so they send them again. That is no change. */
-    if (names.length == 0 && edit->topic.given == TOPIC_GIVES_INBOX_SECRET) {
+    if (names.length == 0 && edit->topic.given == option_bit(topic_option_find("inbox_secret"))) {
         service_topic_get(edit->service, edit->ticket, BACKEND_LINEARIZABLE, topic->options.name);
         finish(edit);
     } else {
@@ -219,44 +211,24 @@ static void start_topic(struct service_edit *edit)
     }
     struct command_topic_update update = {.topic_id = edit->id, .options = topic->options};
     struct topic_options *from = &edit->topic.options;
-    uint32_t given = edit->topic.given;
+    uint64_t given = edit->topic.given;
     const char *field;
     const char *too_new = service_topic_defaults(edit->service, from, &field);
     if (too_new != NULL) {
         refuse(edit, service_level_code(edit->service), field, too_new);
         return;
     }
-    /* What was shown comes back without the password. */
-    if (given & TOPIC_GIVES_ORIGIN_HOST &&
-        !slice_equal(from->origin_host, target_masked(topic->options.origin_host, &edit->texts))) {
-        if (target_password_is_masked(from->origin_host)) {
-            refuse(edit, ERR_INVALID, "origin_host",
-                   "has " SECRET_MASK
-                   " for its password, which must be given again with another URL");
-            return;
-        }
-        update.options.origin_host = from->origin_host;
-    }
-    if (given & TOPIC_GIVES_RECOVERY)
-        update.options.recovery_enabled = from->recovery_enabled;
-    if (given & TOPIC_GIVES_RETENTION)
-        update.options.retention_seconds = from->retention_seconds;
-    if (given & TOPIC_GIVES_BACKLOG)
-        update.options.max_backlog_bytes = from->max_backlog_bytes;
-    if (given & TOPIC_GIVES_WHEN_FULL)
-        update.options.when_full = from->when_full;
-    if (given & TOPIC_GIVES_PUBLISHERS)
-        update.options.max_publishers = from->max_publishers;
-    if (given & TOPIC_GIVES_INDEXED)
-        update.options.indexed_fields = from->indexed_fields;
-    if (update.options.recovery_enabled && update.options.origin_host.length == 0) {
-        refuse(edit, ERR_INVALID, "origin_host", "can't be blank while recovery is enabled");
+    const char *detail;
+    field = topic_options_change(&update.options, from, given, clock_wall_ms(), &detail);
+    if (field != NULL) {
+        refuse(edit, ERR_INVALID, field, detail);
         return;
     }
     if (is_forbidden(edit, service_limited_topic(edit->service, &edit->author, &topic->options,
                                                  &update.options)))
         return;
-    if (given & (TOPIC_GIVES_BACKLOG | TOPIC_GIVES_PUBLISHERS))
+    if (option_is_in(given, topic_option_find("max_backlog_bytes")) ||
+        option_is_in(given, topic_option_find("max_publishers")))
         update.options.limits_are_own =
             service_limits_are_own(edit->service, &edit->author, &topic->options, &update.options);
     propose_topic(edit, topic, &update);
@@ -314,11 +286,12 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
                    : "is invalid: a URL is expected");
         return false;
     }
-    publisher_options_merge(options, &edit->publisher.options, edit->publisher.given);
+    options_merge(&publisher_option_table, options, &edit->publisher.options,
+                  edit->publisher.given);
     if (options->type == PUBLISHER_LINK) {
         struct publisher_options defaults;
         publisher_options_init_link(&defaults);
-        publisher_options_merge(options, &defaults, edit->publisher.blank);
+        options_merge(&publisher_option_table, options, &defaults, edit->publisher.blank);
     }
     const char *field = publisher_options_conflict(options, &detail);
     if (field == NULL && options->type == PUBLISHER_LINK &&

@@ -173,6 +173,9 @@ uint32_t service_links(void *context, struct arena *arena, const struct link_vie
 void service_link_forget(void *context, uint64_t ticket, struct slice topic, struct slice site);
 
 /* service_topic.c */
+/* Returns the feature level that the next command will meet: the first topic of a new cluster can
+ * follow the raise in the log before that is applied. */
+uint32_t service_next_level(const struct service *service);
 /* Fills in the limit and `when_full` if a request has left them blank. Returns NULL, or why the
  * feature level does not allow the option in *ret_field. */
 const char *service_topic_defaults(const struct service *service, struct topic_options *options,

@@ -35,26 +35,27 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
         service_topic_answer(service, ticket, (uint32_t)result->id, index);
 }
 
+uint32_t service_next_level(const struct service *service)
+{
+    uint32_t applied = catalog_identity(service->parts.catalog)->level;
+    uint32_t proposed = service->parts.level_raise->proposed;
+    return proposed > applied ? proposed : applied;
+}
+
 const char *service_topic_defaults(const struct service *service, struct topic_options *options,
                                    const char **ret_field)
 {
-    /* The first topic of a new cluster can follow the raise in the log before that is applied. */
-    bool known = catalog_identity(service->parts.catalog)->level >= FEATURE_LEVEL_QUOTAS ||
-                 service->parts.level_raise->proposed >= FEATURE_LEVEL_QUOTAS;
+    uint32_t level = service_next_level(service);
     if (options->max_backlog_bytes == 0)
         options->max_backlog_bytes = service->parts.topic_bytes_max;
     if (options->when_full == WHEN_FULL_DEFAULT)
-        options->when_full = known ? WHEN_FULL_FORGET_SETTLED : WHEN_FULL_REFUSE;
-    *ret_field = "inbox";
-    if (!known && options->inbox.kind != INBOX_NONE)
-        return FEATURE_LEVEL_NEEDED("An inbox", 5, "0.4.0");
-    *ret_field = "max_publishers";
-    if (!known && options->max_publishers != 0)
-        return FEATURE_LEVEL_NEEDED("max_publishers", 5, "0.4.0");
-    *ret_field = "when_full";
-    return known || options->when_full == WHEN_FULL_REFUSE
-               ? NULL
-               : FEATURE_LEVEL_NEEDED("Any when_full but \"refuse\"", 5, "0.4.0");
+        options->when_full =
+            level >= FEATURE_LEVEL_QUOTAS ? WHEN_FULL_FORGET_SETTLED : WHEN_FULL_REFUSE;
+    const struct option_info *option = topic_options_too_new(options, level);
+    if (option == NULL)
+        return NULL;
+    *ret_field = option->name;
+    return option->too_new;
 }
 
 void service_topic_create(void *context, uint64_t ticket, const struct topic_options *request)

@@ -4,7 +4,6 @@
 
 #include "base/setting_text.h"
 #include "credential.h"
-#include "http/json/inbox_options.h"
 #include "http/json/publisher_options.h"
 #include "http/json/publisher_secrets.h"
 #include "http/json/request_body.h"
@@ -20,10 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *const definition_topic_fields[] = {
-    "origin_host",       "recovery_enabled", "retention_seconds",
-    "max_backlog_bytes", "max_publishers",   "when_full",
-    "indexed_fields",    INBOX_OPTION_NAMES, NULL};
+const char *const definition_topic_fields[] = {TOPIC_OPTION_NAMES};
 const char *const definition_publisher_fields[] = {PUBLISHER_OPTION_NAMES};
 static const char *const topic_identity[] = {"name", NULL};
 static const char *const publisher_identity[] = {"topic",    "type",       "active",
@@ -36,12 +32,17 @@ static bool is_among(const char *name, const char *const *names)
     return *names != NULL;
 }
 
+static const struct option_info *find_option(const char *name)
+{
+    const struct option_info *option = publisher_option_find(name);
+    return option != NULL ? option : topic_option_find(name);
+}
+
 bool definition_is_credential(const char *field)
 {
-    const struct option_info *option = publisher_option_find(field);
-    if (option == NULL)
-        return strcmp(field, "inbox_secret") == 0;
-    return (option->traits & OPTION_SECRET) != 0 || option->type == OPTION_CERTIFICATE;
+    const struct option_info *option = find_option(field);
+    return option != NULL &&
+           ((option->traits & OPTION_SECRET) != 0 || option->type == OPTION_CERTIFICATE);
 }
 
 bool definition_is_internal(const json_t *topic)
@@ -118,8 +119,7 @@ static bool is_blank(const json_t *value)
 /* Removes a missing credential, and records which one it was. */
 static void leave_out(json_t *object, const char *name, struct definition *definition)
 {
-    const struct option_info *option = publisher_option_find(name);
-    definition->missing_field = option != NULL ? option->name : "inbox_secret";
+    definition->missing_field = find_option(name)->name;
     json_object_del(object, name);
 }
 

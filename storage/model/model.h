@@ -23,12 +23,8 @@ enum when_full {
     WHEN_FULL_DROP_OLDEST = 2,    /* Its oldest messages, after discarding their deliveries. */
     WHEN_FULL_DEFAULT = 3,        /* Only in requests: the leader chooses by the feature level. */
 };
-extern const char
-    *const when_full_words[]; /* The API's names of the first three; ends with NULL. */
 
-static const uint64_t TOPIC_RETENTION_SECONDS_MAX = UINT64_C(36500) * 24 * 3600;
-
-enum { TOPIC_PUBLISHERS_MAX = 1000000 };
+#define TOPIC_RETENTION_SECONDS_MAX (UINT64_C(36500) * 24 * 3600)
 
 /* Who may post to /in/{topic}: http/json/inbox_scheme.h. */
 enum inbox_kind {

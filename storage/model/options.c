@@ -26,33 +26,19 @@
      .type = __VA_ARGS__},
 #define TOPIC_ROW(...) ROW(topic_options, __VA_ARGS__)
 #define PUBLISHER_ROW(...) ROW(publisher_options, __VA_ARGS__)
-#define INTERNAL_ROW(tag, member, ...) PUBLISHER_ROW(tag, member, NULL, __VA_ARGS__)
+#define TOPIC_INTERNAL(tag, member, ...) TOPIC_ROW(tag, member, NULL, __VA_ARGS__)
+#define PUBLISHER_INTERNAL(tag, member, ...) PUBLISHER_ROW(tag, member, NULL, __VA_ARGS__)
 
-const char *const when_full_words[] = {"refuse", "forget_settled", "drop_oldest", NULL};
+static const struct option_info topic_rows[] = {TOPIC_OPTIONS(TOPIC_ROW, TOPIC_INTERNAL)};
+static const struct option_info publisher_rows[] = {
+    PUBLISHER_OPTIONS(PUBLISHER_ROW, PUBLISHER_INTERNAL)};
 
-/* clang-format off */
-static const struct option_info topic_rows[] = {
-    TOPIC_ROW(1, name, NULL, OPTION_TEXT)
-    TOPIC_ROW(2, origin_host, "origin_host", OPTION_TEXT)
-    TOPIC_ROW(3, recovery_enabled, "recovery_enabled", OPTION_BOOLEAN)
-    TOPIC_ROW(4, retention_seconds, "retention_seconds", OPTION_U64)
-    TOPIC_ROW(5, max_backlog_bytes, "max_backlog_bytes", OPTION_U64)
-    TOPIC_ROW(6, indexed_fields, "indexed_fields", OPTION_LIST)
-    TOPIC_ROW(7, when_full, "when_full", OPTION_CHOICE, .highest = WHEN_FULL_DROP_OLDEST)
-    TOPIC_ROW(8, inbox.kind, "inbox", OPTION_CHOICE, .highest = INBOX_TOKEN)
-    TOPIC_ROW(9, inbox.secret, "inbox_secret", OPTION_TEXT, .traits = OPTION_SECRET)
-    TOPIC_ROW(10, inbox.previous_secret, NULL, OPTION_TEXT, .traits = OPTION_SECRET)
-    TOPIC_ROW(11, inbox.previous_secret_until_ms, NULL, OPTION_U64)
-    TOPIC_ROW(12, inbox.headers, "inbox_headers", OPTION_LIST)
-    TOPIC_ROW(13, inbox.id, "inbox_id", OPTION_TEXT)
-    TOPIC_ROW(14, max_publishers, "max_publishers", NUMBER(0, 1, TOPIC_PUBLISHERS_MAX))
-    TOPIC_ROW(15, limits_are_own, NULL, OPTION_BOOLEAN)
-};
-/* clang-format on */
-static const struct option_info publisher_rows[] = {PUBLISHER_OPTIONS(PUBLISHER_ROW, INTERNAL_ROW)};
-
+static_assert(sizeof topic_rows <= 64 * sizeof *topic_rows &&
+                  sizeof publisher_rows <= 64 * sizeof *publisher_rows,
+              "each option has a bit");
 static_assert(ORDERING_STRICT == 2 && POISON_BLOCK == 1 && AT_MOST_ONCE == 1 &&
-                  BODY_ORIGINAL == 4 && CLIENT_SECRET_POST == 1,
+                  BODY_ORIGINAL == 4 && CLIENT_SECRET_POST == 1 && WHEN_FULL_DROP_OLDEST == 2 &&
+                  INBOX_TOKEN == 6,
               "the words of a choice are in the order of its enum");
 static_assert(sizeof(enum ordering) == sizeof(uint32_t), "enums are accessed as numbers");
 
@@ -69,12 +55,22 @@ const struct option_table publisher_option_table = {
 
 /* ---- One option ---- */
 
-const struct option_info *publisher_option_find(const char *name)
+static const struct option_info *find(const struct option_table *table, const char *name)
 {
-    OPTIONS_FOREACH (option, publisher_option_table)
+    OPTIONS_FOREACH (option, *table)
         if (option->name != NULL && strcmp(option->name, name) == 0)
             return option;
     return NULL;
+}
+
+const struct option_info *topic_option_find(const char *name)
+{
+    return find(&topic_option_table, name);
+}
+
+const struct option_info *publisher_option_find(const char *name)
+{
+    return find(&publisher_option_table, name);
 }
 
 /* Tags count the rows of a table. */
@@ -127,7 +123,8 @@ static void field_serialize(struct serializer *s, const struct option_info *opti
     serialize_check(s, tag == option->tag);
     if (is_slice(option)) {
         serialize_string(s, member);
-        if (option->type == OPTION_LIST || option->type == OPTION_HEADERS)
+        if (option->type == OPTION_POINTERS || option->type == OPTION_PATTERNS ||
+            option->type == OPTION_HEADERS)
             serialize_check(s,
                             is_text_list(*(struct slice *)member, option->type == OPTION_HEADERS));
         return;
@@ -143,7 +140,7 @@ static void field_serialize(struct serializer *s, const struct option_info *opti
     } else if (option->type == OPTION_U64) {
         serialize_u64(s, member);
     } else {
-        serialize_enum(s, member, option->highest);
+        serialize_enum(s, member, (unsigned)option->highest);
         serialize_check_known(s, *(unsigned *)member >= option->lowest);
     }
 }
@@ -202,6 +199,13 @@ void options_list_changes(struct encoder *out, const struct option_table *table,
     OPTIONS_FOREACH (option, *table)
         if (option->name != NULL && differs(option, old, new))
             encoder_print(out, "%s%s", out->length > 0 ? ", " : "", option->name);
+}
+
+void options_merge(const struct option_table *table, void *options, const void *from, uint64_t set)
+{
+    OPTIONS_FOREACH (option, *table)
+        if (option_is_in(set, option))
+            memcpy(option_member(option, options), option_member(option, from), option->size);
 }
 
 void publisher_options_init(struct publisher_options *options)
@@ -265,6 +269,20 @@ const char *publisher_options_rate_name(const struct publisher_options *options)
                : "rate_limit_per_minute";
 }
 
+static const struct option_info *first_too_new(const struct option_table *table,
+                                               const void *options, uint32_t level)
+{
+    OPTIONS_FOREACH (option, *table)
+        if (option->level > level && option_is_set(option, options))
+            return option;
+    return NULL;
+}
+
+const struct option_info *topic_options_too_new(const struct topic_options *options, uint32_t level)
+{
+    return first_too_new(&topic_option_table, options, level);
+}
+
 /* Older leaders would send these beside their own. */
 static bool replaces_header(struct slice headers)
 {
@@ -286,10 +304,7 @@ const struct option_info *publisher_options_too_new(const struct publisher_optio
         return &original;
     if (own_header.level > level && replaces_header(options->headers))
         return &own_header;
-    OPTIONS_FOREACH (option, publisher_option_table)
-        if (option->level > level && option_is_set(option, options))
-            return option;
-    return NULL;
+    return first_too_new(&publisher_option_table, options, level);
 }
 
 void publisher_secret_rotate(struct publisher_options *options,

@@ -16,17 +16,20 @@
 
 enum option_type {
     OPTION_BOOLEAN,
-    OPTION_CHOICE, /* An enum whose values are the indexes of `words`. */
+    OPTION_CHOICE, /* An enum whose values are the indexes of `words`. An empty word is null. */
     OPTION_NUMBER, /* A uint32_t. If `standard` is 0, that means "none". */
-    OPTION_U64,
+    OPTION_U64,    /* 0 means "none". */
     /* The remaining ones are slices, and empty by default. */
     OPTION_TEXT,
-    OPTION_LIST,     /* A text list. */
+    OPTION_POINTERS, /* A text list of JSON pointers. */
+    OPTION_PATTERNS, /* A text list of header names, which may end in *. */
     OPTION_HEADERS,  /* A text list of names and values; the values are secret. */
     OPTION_STATUSES, /* A status list. */
     OPTION_FILTER,
     OPTION_TARGET,
     OPTION_URL,
+    OPTION_ORIGIN, /* A host, or a URL whose password is secret. */
+    OPTION_PLACE,  /* A header's name or a JSON pointer. */
     OPTION_BASIC_AUTH,
     OPTION_CERTIFICATE,
     OPTION_PRIVATE_KEY,
@@ -49,7 +52,7 @@ struct option_info {
     uint32_t standard; /* The default of a number. */
     /* The limits of a number or choice, or of a text's length. */
     uint32_t lowest;
-    uint32_t highest;
+    uint64_t highest;
     const char *const *words; /* The words of a choice; ends with NULL. */
     unsigned traits;          /* enum option_trait */
     /* The tag of an option with which it is stored and removed. */
@@ -69,9 +72,31 @@ extern const struct option_table publisher_option_table;
 #define OPTIONS_FOREACH(option, table)                                                             \
     for (const struct option_info *(option) = (table).begin; (option) < (table).end; (option)++)
 
-/* A row has the tag, the member of struct publisher_options, the name in the API, the type, and
+/* A row has the tag, the member of the struct of options, the name in the API, the type, and
  * further members of struct option_info. options.c defines the macros in the rows. */
 /* clang-format off */
+#define TOPIC_OPTIONS(OPTION, INTERNAL) \
+    INTERNAL(1, name, OPTION_TEXT) \
+    OPTION(2, origin_host, "origin_host", OPTION_ORIGIN, .highest = BOUND_TARGET) \
+    OPTION(3, recovery_enabled, "recovery_enabled", OPTION_BOOLEAN) \
+    OPTION(4, retention_seconds, "retention_seconds", OPTION_U64, \
+           .highest = TOPIC_RETENTION_SECONDS_MAX) \
+    OPTION(5, max_backlog_bytes, "max_backlog_bytes", OPTION_U64, .highest = UINT64_C(1) << 50) \
+    OPTION(6, indexed_fields, "indexed_fields", OPTION_POINTERS) \
+    OPTION(7, when_full, "when_full", CHOICE("refuse", "forget_settled", "drop_oldest"), \
+           LEVEL("Any when_full but \"refuse\"", 5, "0.4.0")) \
+    OPTION(8, inbox.kind, "inbox", \
+           CHOICE("", "github", "stripe", "shopify", "slack", "standard", "token"), \
+           LEVEL("An inbox", 5, "0.4.0")) \
+    OPTION(9, inbox.secret, "inbox_secret", TEXT(BOUND_INBOX_SECRET), .traits = OPTION_SECRET) \
+    INTERNAL(10, inbox.previous_secret, OPTION_TEXT, .traits = OPTION_SECRET) \
+    INTERNAL(11, inbox.previous_secret_until_ms, OPTION_U64) \
+    OPTION(12, inbox.headers, "inbox_headers", OPTION_PATTERNS) \
+    OPTION(13, inbox.id, "inbox_id", OPTION_PLACE) \
+    OPTION(14, max_publishers, "max_publishers", NUMBER(0, 1, 1000000), \
+           LEVEL("max_publishers", 5, "0.4.0")) \
+    INTERNAL(15, limits_are_own, OPTION_BOOLEAN)
+
 #define PUBLISHER_OPTIONS(OPTION, INTERNAL) \
     OPTION(1, target, "target", OPTION_TARGET, .highest = 2 * BOUND_TARGET) \
     INTERNAL(2, type, OPTION_CHOICE, .lowest = PUBLISHER_HTTP, .highest = PUBLISHER_LINK) \
@@ -132,14 +157,16 @@ extern const struct option_table publisher_option_table;
            .traits = OPTION_HTTP_ONLY, LEVEL("target_is_secret", 5, "0.4.0"))
 /* clang-format on */
 
-/* Expands to the names in the API and a final NULL. */
+/* These expand to the names in the API and a final NULL. */
+#define TOPIC_OPTION_NAMES TOPIC_OPTIONS(OPTION_NAME, OPTION_SKIP) NULL
 #define PUBLISHER_OPTION_NAMES PUBLISHER_OPTIONS(OPTION_NAME, OPTION_SKIP) NULL
 #define OPTION_NAME(tag, member, name, ...) name,
 #define OPTION_SKIP(...)
 
 /* ---- One option. `options` is the struct that its table describes. ---- */
 
-/* Returns the option of publishers with this name, or NULL. */
+/* These return the option with this name, or NULL. */
+const struct option_info *topic_option_find(const char *name);
 const struct option_info *publisher_option_find(const char *name);
 /* Returns the option that this one is a part of, or NULL. */
 const struct option_info *option_owner(const struct option_info *option);
@@ -150,6 +177,16 @@ static inline void *option_member(const struct option_info *option, const void *
 }
 /* Returns whether the option has another value than its default. */
 bool option_is_set(const struct option_info *option, const void *options);
+
+/* Returns its bit in a set of options, such as those that a request has given. */
+static inline uint64_t option_bit(const struct option_info *option)
+{
+    return UINT64_C(1) << (option->tag - 1);
+}
+static inline bool option_is_in(uint64_t set, const struct option_info *option)
+{
+    return (set & option_bit(option)) != 0;
+}
 
 /* ---- All options ---- */
 
@@ -164,6 +201,9 @@ int publisher_options_decode(struct slice fields, struct publisher_options *ret)
 /* Appends the names of the options that differ, separated by commas. */
 void options_list_changes(struct encoder *out, const struct option_table *table, const void *old,
                           const void *new);
+
+/* Copies a set of options; texts are shared. */
+void options_merge(const struct option_table *table, void *options, const void *from, uint64_t set);
 
 /* Sets the defaults of an HTTP publisher; its target is empty. */
 void publisher_options_init(struct publisher_options *options);
@@ -187,7 +227,9 @@ bool publisher_options_differ(const struct publisher_options *old,
 uint32_t publisher_options_rate(const struct publisher_options *options);
 /* Returns the name of that option. */
 const char *publisher_options_rate_name(const struct publisher_options *options);
-/* Returns the first option that is set but needs a higher feature level, or NULL. */
+/* These return the first option that is set but needs a higher feature level, or NULL. */
+const struct option_info *topic_options_too_new(const struct topic_options *options,
+                                                uint32_t level);
 const struct option_info *publisher_options_too_new(const struct publisher_options *options,
                                                     uint32_t level);
 

@@ -141,7 +141,7 @@ static void on_topic_change(void *context, uint64_t ticket,
                             const struct backend_topic_change *change)
 {
     NOTE((struct fake_backend *)context, "topic change %.*s %x\n", (int)change->name.length,
-         change->name.data, change->given);
+         change->name.data, (unsigned)change->given);
     answer(context, ticket, (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 

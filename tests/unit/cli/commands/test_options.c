@@ -39,7 +39,7 @@ static void set_sample(const struct option_info *option, struct publisher_option
         *(uint64_t *)member = 7;
     else
         *(uint32_t *)member =
-            option->highest != option->standard ? option->highest : option->lowest;
+            option->highest != option->standard ? (uint32_t)option->highest : option->lowest;
 }
 
 static void test_rows_are_stored_and_in_the_history(void **state)
@@ -146,9 +146,9 @@ static void test_options_have_form_fields(void **state)
     assert_nothing_missing();
 }
 
-static bool has_number(const json_t *property, const char *name, uint32_t number)
+static bool has_number(const json_t *property, const char *name, uint64_t number)
 {
-    return json_integer_value(json_object_get(property, name)) == number;
+    return json_integer_value(json_object_get(property, name)) == (json_int_t)number;
 }
 
 static void check_property(const struct option_info *option, const json_t *property,

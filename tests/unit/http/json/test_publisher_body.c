@@ -195,7 +195,7 @@ static void test_change(void **state)
     read_change("{\"seconds_timeout\":9,\"filter\":null,"
                 "\"max_attempts\":null}");
     body_expect("0");
-    publisher_options_merge(&options, &change.options, change.given);
+    options_merge(&publisher_option_table, &options, &change.options, change.given);
     assert_int_equal(options.timeout_seconds, 9);
     assert_int_equal(options.max_attempts, 100);
     assert_int_equal(options.filter.length, 0);
@@ -266,16 +266,16 @@ static void test_options_that_end_together(void **state)
     };
     (void)state;
     read_change("{\"oauth_scope\":\"x\"}");
-    publisher_options_merge(&stored, &change.options, change.given);
+    options_merge(&publisher_option_table, &stored, &change.options, change.given);
     assert_true(slice_is(stored.oauth_client_secret, "s"));
     read_change("{\"oauth_token_url\":null}");
-    publisher_options_merge(&stored, &change.options, change.given);
+    options_merge(&publisher_option_table, &stored, &change.options, change.given);
     assert_int_equal(stored.oauth_client_secret.length, 0);
     assert_int_equal(stored.oauth_scope.length, 0);
     assert_int_equal(stored.oauth_auth_method, CLIENT_SECRET_BASIC);
     assert_true(slice_is(stored.client_key, "k"));
     read_change("{\"client_certificate\":\"\"}");
-    publisher_options_merge(&stored, &change.options, change.given);
+    options_merge(&publisher_option_table, &stored, &change.options, change.given);
     assert_int_equal(stored.client_key.length, 0);
     assert_true(slice_is(stored.bearer_token, "t"));
 }

@@ -110,7 +110,8 @@ static void test_topic_change(void **state)
     request_body_topic_change(slice_text("{\"retention_seconds\":null,\"recovery_enabled\":true}"),
                               &body_arena, &body_problem, &change);
     body_expect("0");
-    assert_int_equal(change.given, TOPIC_GIVES_RETENTION | TOPIC_GIVES_RECOVERY);
+    assert_int_equal(change.given, option_bit(topic_option_find("retention_seconds")) |
+                                       option_bit(topic_option_find("recovery_enabled")));
     assert_int_equal(change.options.retention_seconds, 0);
     assert_true(change.options.recovery_enabled);
     body_begin();

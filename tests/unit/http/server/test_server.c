@@ -236,9 +236,9 @@ static void test_topics(void **state)
     expect_log("topic orders h\n");
     expect_body("{\"data\":{\"id\":1,\"name\":\"orders\",\"origin_host\":\"h\","
                 "\"recovery_enabled\":false,\"retention_seconds\":null,"
-                "\"max_backlog_bytes\":null,\"when_full\":\"refuse\",\"max_publishers\":null,"
-                "\"indexed_fields\":[],"
+                "\"max_backlog_bytes\":null,\"indexed_fields\":[],\"when_full\":\"refuse\","
                 "\"inbox\":null,\"inbox_secret\":null,\"inbox_headers\":[],\"inbox_id\":null,"
+                "\"max_publishers\":null,"
                 "\"created_at\":\"2023-11-14T22:13:20.123Z\",\"messages\":5,"
                 "\"scheduled\":0,\"bytes\":0,"
                 "\"publishers\":2,\"recovery\":null,"
@@ -482,7 +482,7 @@ static void test_topic_changes(void **state)
     expect("DELETE", "/api/topics/orders", "", 204);
     expect("DELETE", "/api/topics/orders?force=true", "", 204);
     expect_log("topic get orders\nlocal\ntopic get orders\n"
-               "topic change orders 8\n"
+               "topic change orders 10\n"
                "topic delete orders\ntopic delete orders by force\n");
     expect("DELETE", "/api/topics/orders?force=yes", "", 400);
     expect("PATCH", "/api/topics/orders", "{\"name\":\"x\"}", 400);

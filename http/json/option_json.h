@@ -1,0 +1,24 @@
+/* option_json.h - reads options of topics and publishers from a request and writes them as JSON, by
+ * the tables in storage/model/options.h.
+ *
+ * A blank option means its default, at creation and in a change. Thread: any. */
+#ifndef POSTOFFICE_HTTP_OPTION_JSON_H
+#define POSTOFFICE_HTTP_OPTION_JSON_H
+
+#include "base/json_write.h"
+#include "http/json/body_fields.h"
+#include "storage/model/options.h"
+
+/* Reads the options that the body gives, and returns their set. `fields` must know the table's
+ * names. Texts borrow from the body or live in the fields' arena. With `skips_masks`, a secret that
+ * is only the mask counts as not given. */
+uint64_t options_read(const struct option_table *table, struct body_fields *fields,
+                      bool skips_masks, void *options);
+
+/* Returns the set of numbers and choices that the body leaves blank. */
+uint64_t options_blank(const struct option_table *table, const struct body_fields *fields);
+
+/* Writes the option as a member, unless it is internal. A secret is masked. */
+void option_write(struct json_writer *json, const struct option_info *option, const void *options);
+
+#endif

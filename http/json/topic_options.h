@@ -1,0 +1,20 @@
+/* topic_options.h - changes a topic's options, checks that they fit together, and writes them.
+ * Thread: any. */
+#ifndef POSTOFFICE_HTTP_TOPIC_OPTIONS_H
+#define POSTOFFICE_HTTP_TOPIC_OPTIONS_H
+
+#include "http/json/option_json.h"
+
+/* Checks the options of an inbox. Returns NULL, or the wrong field and a static text. */
+const char *inbox_options_fault(const struct inbox_options *inbox, const char **ret_text);
+
+/* Applies what a request has given to the stored options, and checks the result in the same way.
+ * What a new kind of inbox does not use is removed, and a replaced secret holds for
+ * SECRET_OVERLAP_MS. Borrows. */
+const char *topic_options_change(struct topic_options *options, const struct topic_options *request,
+                                 uint64_t given, uint64_t now_ms, const char **ret_text);
+
+/* Writes the options as members, with secrets masked. */
+void topic_options_write(struct json_writer *json, const struct topic_options *options);
+
+#endif
