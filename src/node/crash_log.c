@@ -3,12 +3,30 @@
 #include "base/logger.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
+
+static const char *_Atomic note;
+
+void crash_log_set_note(const char *path)
+{
+    note = path;
+}
+
+void crash_log_leave_note(void)
+{
+    const char *path = note;
+    int file = path == NULL ? -1 : open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file >= 0)
+        close(file);
+}
 
 /* Runs once: the signal is raised again, and then has its default effect. */
 static void on_crash(int number)
 {
+    crash_log_leave_note();
     logger_flush();
     raise(number);
 }

@@ -9,5 +9,9 @@
 /* Installs signal handlers, except for signals that already have one, for example of a
  * sanitizer. */
 void crash_log_setup(void);
+/* Names an empty file that a crash leaves for the next start. The path is borrowed for good. */
+void crash_log_set_note(const char *path);
+/* Creates that file. A signal handler may call it. */
+void crash_log_leave_note(void);
 
 #endif

@@ -1,6 +1,7 @@
 #include "map_fault.h"
 
 #include "base/thread.h"
+#include "crash_log.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,6 +32,7 @@ static void on_fault(int number, siginfo_t *info, void *unused)
     int saved = errno;
     uintptr_t none = 0;
     (void)unused;
+    crash_log_leave_note();
     if (info->si_code == BUS_ADRERR) {
         if (atomic_compare_exchange_strong(&address, &none, (uintptr_t)info->si_addr))
             sem_post(&fault_reported);

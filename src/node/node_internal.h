@@ -167,6 +167,8 @@ void node_find_damage(struct node *node);
 
 /* Repairs the damage that an earlier process has found. Before the store is opened. */
 void node_repair(struct node *node);
+/* Checks pages of the store before it is opened: all after a crash, which a bad one may have caused. */
+int node_check_pages(struct node *node, struct error *error);
 /* The store cannot be opened. Returns whether the process has to restart for a repair. */
 bool node_repair_unopened(struct node *node, const struct error *reason);
 /* Restarts the process if the store's damage cannot wait for the next start. */

@@ -48,6 +48,8 @@ int node_open_store(struct node *node, struct error *error)
     int rc = watermarks_find_map(node->settings->max_store_bytes, &options.map_bytes, error);
     node->map_bytes = options.map_bytes;
     if (rc == 0)
+        rc = node_check_pages(node, error);
+    if (rc == 0)
         rc = store_open(node->dir.store, &options, &node->store, error);
     if (rc != 0)
         return rc;

@@ -1,10 +1,15 @@
 /* Repairs the store of a node that has no other member (storage/repair/repair.h). That needs the store for
  * itself, so the process that finds damage notes it in DIR/damage, and the next one repairs it. */
+#include "crash_log.h"
 #include "node_internal.h"
 
 #include "base/logger.h"
 #include "src/offline/offline_store.h"
 #include "src/offline/old_log.h"
+#include "storage/db/pages.h"
+
+#include <stdio.h>
+#include <unistd.h>
 
 /* Asks the log, because DIR/members leaves out learners, which may have this state, too. */
 static bool is_only_member(const struct node *node)
@@ -35,11 +40,13 @@ void node_repair(struct node *node)
     LOG_WARN("store", "the store is being repaired", FIELD_TEXT("reason", found.reason));
     index_distrust_directory(node->dir.index);
     if (offline_store_repair(&node->dir, &report, &error) != 0) {
-        LOG_ERROR("store",
-                  error.code == ERR_CORRUPT
-                      ? "the store cannot be repaired: restore a backup"
-                      : "the repair has failed and changed nothing; the next start tries again",
-                  FIELD_TEXT("error", error.text));
+        LOG_ERROR(
+            "store",
+            error.code == ERR_CORRUPT ? "the store cannot be repaired: restore a backup"
+            : error.code == ERR_NO_SPACE
+                ? "the repair needs free space for a copy of the store; the next start tries again"
+                : "the repair has failed and changed nothing; the next start tries again",
+            FIELD_TEXT("error", error.text));
         return;
     }
     LOG_WARN("store", "the store was repaired: check the disk",
@@ -48,8 +55,26 @@ void node_repair(struct node *node)
     node->lost_records = report.deleted;
     (void)address_file_take(&node->dir, ADDRESS_FILE_DAMAGE, &found);
     /* Otherwise the entry would fail again, and the process restart for ever. */
-    if (report.corrected + report.deleted > 0)
+    if (repair_found_damage(&report))
         (void)address_file_take(&node->dir, ADDRESS_FILE_UNAPPLIED, &found);
+}
+
+int node_check_pages(struct node *node, struct error *error)
+{
+    /* Of each database. This covers the small ones, and the ends at which the large ones grow. */
+    enum { QUICK_PAGES = 128 };
+    static char note[PATH_MAX + 16];
+    snprintf(note, sizeof note, "%s/crashed", node->dir.root);
+    bool crashed = access(note, F_OK) == 0;
+    if (crashed) {
+        LOG_WARN("store", "the last process has crashed; checking all pages of the store");
+        index_distrust_directory(node->dir.index);
+    }
+    int rc = pages_check(node->dir.store, NULL, crashed ? PAGES_ALL : QUICK_PAGES, error);
+    if (rc == 0 && crashed)
+        (void)unlink(note);
+    crash_log_set_note(note);
+    return rc;
 }
 
 bool node_repair_unopened(struct node *node, const struct error *reason)

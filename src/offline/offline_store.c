@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "base/json_write.h"
 #include "base/logger.h"
+#include "storage/db/pages.h"
+#include "storage/db/schema.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,6 +45,8 @@ int offline_store_applied_index(const char *directory, uint64_t *ret_index, stru
 {
     struct store_options options;
     int rc = find_options(directory, 0, &options, error);
+    if (rc == 0)
+        rc = pages_check(directory, database_name(DATABASE_META), PAGES_ALL, error);
     return rc == 0 ? store_read_applied_index(directory, &options, ret_index, error) : rc;
 }
 
@@ -81,6 +85,8 @@ int offline_store_open_for(const char *directory, uint64_t more_bytes, struct st
 {
     struct store_options options;
     int rc = find_options(directory, more_bytes, &options, error);
+    if (rc == 0)
+        rc = pages_check(directory, NULL, PAGES_ALL, error);
     if (rc == 0)
         rc = store_open(directory, &options, ret_store, error);
     if (rc == 0)

@@ -222,8 +222,7 @@ static bool is_unchanged(const struct recover_plan *plan)
 static bool repair(const struct recover_plan *plan)
 {
     struct repair_report report;
-    return offline_store_repair(&plan->dir, &report, NULL) == 0 &&
-           report.corrected + report.deleted > 0;
+    return offline_store_repair(&plan->dir, &report, NULL) == 0 && repair_found_damage(&report);
 }
 
 int recover_force_new_cluster(struct recover_plan *plan, const char *address, struct error *error)

@@ -119,6 +119,7 @@ static int hand_back(struct committer *committer, struct transaction *transactio
 {
     transaction->txn = committer->transaction.txn;
     transaction->databases = committer->transaction.databases;
+    transaction->map = committer->transaction.map;
     transaction->damage = environment_damage(committer->environment);
     committer->transaction.txn = NULL;
     if (committer->rc != 0 && error != NULL)

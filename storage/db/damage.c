@@ -21,5 +21,6 @@ bool damage_found(const struct damage *damage, struct error *ret_first)
 
 bool damage_is_final(const struct damage *damage)
 {
-    return atomic_load(&damage->last_copy) || !atomic_load(&damage->claimed);
+    return (atomic_load(&damage->last_copy) && !atomic_load(&damage->in_pages)) ||
+           !atomic_load(&damage->claimed);
 }

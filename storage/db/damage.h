@@ -20,7 +20,8 @@ struct damage {
     atomic_bool claimed; /* A thread has begun to write `first`. */
     atomic_bool found;   /* It has finished. */
     struct error first;
-    atomic_bool urgent;    /* Some of it is repairable, and not in a message. */
+    atomic_bool urgent;    /* Some of it is repairable, and costs more than a message. */
+    atomic_bool in_pages;  /* LMDB's own bytes are damaged, and may hide sound records. */
     atomic_bool last_copy; /* No other member has this state. */
 };
 
@@ -41,7 +42,7 @@ void damage_note(struct damage *damage, const struct error *error);
 /* Returns false if nothing was noted. `ret_first` may be NULL. */
 bool damage_found(const struct damage *damage, struct error *ret_first);
 /* Returns whether what cannot be read here is lost for good. Readers then go on without it.
- * Otherwise they fail, and leave the work to another member. */
+ * Otherwise they fail, and leave the work to another member or to the repair. */
 bool damage_is_final(const struct damage *damage);
 
 #endif

@@ -15,6 +15,7 @@
 
 #include "base/memory.h"
 #include "base/page_cache.h"
+#include "storage/db/pages.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -47,6 +48,7 @@ struct environment {
     int first; /* The range of its databases. */
     int end;
     struct damage damage;
+    struct page_map map;
 };
 
 struct damage *environment_damage(struct environment *environment)
@@ -195,6 +197,34 @@ static int databases_find_or_make(struct environment *environment, struct error 
 
 /* ---- The environment ---- */
 
+/* LMDB does not tell where its map is, but the name of a database lies in it. */
+static int map_locate(struct environment *environment, struct error *error)
+{
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_dbi names;
+    MDB_val name;
+    MDB_envinfo info;
+    MDB_stat stat;
+    mdb_env_info(environment->env, &info);
+    mdb_env_stat(environment->env, &stat);
+    environment->map = (struct page_map){.bytes = info.me_mapsize, .page_bytes = stat.ms_psize};
+    int rc = mdb_env_get_fd(environment->env, &environment->map.file);
+    if (rc == 0)
+        rc = mdb_txn_begin(environment->env, NULL, MDB_RDONLY, &txn);
+    if (rc == 0)
+        rc = mdb_dbi_open(txn, NULL, 0, &names);
+    if (rc == 0)
+        rc = mdb_cursor_open(txn, names, &cursor);
+    if (rc == 0)
+        rc = mdb_cursor_get(cursor, &name, &(MDB_val){0}, MDB_FIRST);
+    if (rc == 0)
+        page_map_locate(&environment->map, name.mv_data);
+    mdb_cursor_close(cursor);
+    mdb_txn_abort(txn);
+    return rc == 0 ? 0 : environment_error(error, rc, "open databases");
+}
+
 static int env_open(struct environment *environment, const char *directory,
                     const struct environment_options *options, struct error *error)
 {
@@ -246,6 +276,8 @@ int environment_open(const char *directory, const struct environment_options *op
         mdb_reader_check(environment->env, &dead_readers);
         rc = databases_find_or_make(environment, error);
     }
+    if (rc == 0)
+        rc = map_locate(environment, error);
     if (rc == 0)
         rc = directory_sync(directory, error);
     if (rc != 0) {
@@ -333,8 +365,9 @@ void environment_drop_cache(struct environment *environment)
 int transaction_begin(struct environment *environment, bool write, struct transaction *transaction,
                       struct error *error)
 {
-    *transaction =
-        (struct transaction){.databases = environment->databases, .damage = &environment->damage};
+    *transaction = (struct transaction){.databases = environment->databases,
+                                        .damage = &environment->damage,
+                                        .map = &environment->map};
     int rc = mdb_txn_begin(environment->env, NULL, write ? 0 : MDB_RDONLY, &transaction->txn);
     if (rc == 0)
         return 0;

@@ -1,6 +1,6 @@
 /* environment.h - the LMDB environment: one file with its databases and transactions.
  *
- * Only this module and record.c use LMDB's types and codes. A process may open a directory only
+ * Only this module, pages.c and record.c use LMDB's types and codes. A process may open a directory only
  * once: a second environment would drop the first one's file locks.
  * Thread: there is one write transaction at a time, which begins and ends on one thread
  * (committer.h). Read transactions may be on any thread. One thread at a time uses a
@@ -17,6 +17,7 @@
 struct MDB_txn;
 struct deferred;
 struct environment;
+struct page_map;
 struct settlements;
 
 struct environment_options {
@@ -53,6 +54,7 @@ struct transaction {
     struct MDB_txn *txn;
     const unsigned *databases; /* LMDB's handles by enum database. */
     struct damage *damage;     /* The environment's. */
+    const struct page_map *map;
     /* Each put and delete updates it; readers ignore it. */
     struct state_hash hash;
     /* Collects the settled deliveries (settlement.h); may be NULL. */

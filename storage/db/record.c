@@ -6,6 +6,7 @@
 #include "base/bounds.h"
 #include "base/hex.h"
 #include "storage/db/deferred.h"
+#include "storage/db/pages.h"
 #include "storage/db/state_hash.h"
 
 #include <assert.h>
@@ -49,8 +50,11 @@ static int lmdb_error(struct transaction *transaction, struct error *error, int 
     snprintf(words, sizeof words, "database %s", database_name(database));
     if (rc == MDB_KEYEXIST)
         return name_record(error, ERR_CORRUPT, database, key, "the key exists already");
-    if (environment_error(&found, rc, words) == ERR_CORRUPT)
+    if (environment_error(&found, rc, words) == ERR_CORRUPT) {
         damage_note(transaction->damage, &found);
+        atomic_store(&transaction->damage->in_pages, true);
+        atomic_store(&transaction->damage->urgent, true);
+    }
     return environment_error(error, rc, words);
 }
 
@@ -120,7 +124,31 @@ static int find(struct transaction *transaction, enum database database, struct 
     rc = mdb_get(transaction->txn, transaction->databases[database], &found, ret_value);
     if (rc == MDB_NOTFOUND)
         return ERR_NOT_FOUND;
+    if (rc == 0 && !page_map_is_in_place(transaction->map, ret_value->mv_data))
+        rc = MDB_CORRUPTED;
     return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
+}
+
+static int check_removal(struct transaction *transaction, enum database database, struct slice key,
+                         struct slice value, struct error *error)
+{
+    return page_map_can_free(transaction->map, value)
+               ? 0
+               : lmdb_error(transaction, error, MDB_CORRUPTED, database, key);
+}
+
+/* Checks the record that a put will replace, if nothing has read it. */
+static int check_replacement(struct transaction *transaction, enum database database,
+                             struct slice key, struct error *error)
+{
+    MDB_val at = val_of(key);
+    MDB_val value;
+    int rc = mdb_get(transaction->txn, transaction->databases[database], &at, &value);
+    if (rc == 0 && !page_map_is_in_place(transaction->map, value.mv_data))
+        rc = MDB_CORRUPTED;
+    if (rc == 0)
+        return check_removal(transaction, database, key, slice_of_val(value), error);
+    return rc == MDB_NOTFOUND ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
 int record_get(struct transaction *transaction, enum database database, struct slice key,
@@ -146,6 +174,8 @@ static int count_out_old(struct transaction *transaction, enum database database
     struct slice content;
     MDB_val value = {0};
     int rc = find(transaction, database, key, &value, error);
+    if (rc == 0)
+        rc = check_removal(transaction, database, key, slice_of_val(value), error);
     if (rc != 0)
         return rc;
     (void)verify(transaction, database, key, value, &content, &term);
@@ -283,6 +313,8 @@ int record_replace(struct transaction *transaction, enum database database, stru
                    struct slice content, struct record_memory *memory, struct error *error)
 {
     int rc = memory->known ? 0 : count_out_old(transaction, database, key, error);
+    if (memory->known && transaction->deferred == NULL)
+        rc = check_replacement(transaction, database, key, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     if (memory->known)
@@ -303,8 +335,12 @@ int record_write(struct transaction *transaction, const struct deferred_write *w
 {
     MDB_val key = val_of(write->key);
     MDB_val value = val_of(write->value);
-    int rc = mdb_put(transaction->txn, transaction->databases[write->database], &key, &value,
-                     write->flags);
+    int rc =
+        write->flags == 0 ? check_replacement(transaction, write->database, write->key, error) : 0;
+    if (rc != 0)
+        return rc;
+    rc = mdb_put(transaction->txn, transaction->databases[write->database], &key, &value,
+                 write->flags);
     return rc == 0 ? 0 : lmdb_error(transaction, error, rc, write->database, write->key);
 }
 
@@ -410,15 +446,13 @@ static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, str
 {
     enum { PAGE_BYTES_MAX = 32 * 1024 };
     cursor->damaged = false;
-    /* Callers copy the keys of damaged records, too. */
-    cursor->broken = rc == 0 && (key.mv_size >= KEY_SIZE_MAX ||
-                                 (is_in_page(key, value) && value.mv_size > PAGE_BYTES_MAX));
     if (rc == MDB_NOTFOUND)
         return ERR_END;
-    if (cursor->broken) {
-        note_urgency(cursor->transaction, cursor->database);
+    /* Callers copy the keys of damaged records, too. */
+    if (rc == 0 && (key.mv_size >= KEY_SIZE_MAX ||
+                    (is_in_page(key, value) && value.mv_size > PAGE_BYTES_MAX) ||
+                    !page_map_is_in_place(cursor->transaction->map, key.mv_data)))
         rc = MDB_CORRUPTED;
-    }
     if (rc != 0)
         return lmdb_error(cursor->transaction, error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
@@ -490,32 +524,13 @@ int cursor_previous(struct cursor *cursor, struct error *error)
     return move(cursor, MDB_PREV, error);
 }
 
-/* A page has the offsets of its records from byte 16 up to the one that byte 12 names, and the
- * records leave no gaps. One whose value has pages of its own holds their number instead. */
-bool cursor_fits_page(const struct cursor *cursor)
-{
-    MDB_stat stat;
-    struct slice value = cursor_value(cursor);
-    uint16_t lower;
-    uint16_t offset;
-    mdb_env_stat(mdb_txn_env(cursor->transaction->txn), &stat);
-    size_t at = (uintptr_t)cursor->key.data % stat.ms_psize;
-    const uint8_t *page = cursor->key.data - at;
-    size_t end = at + cursor->key.length +
-                 (is_in_page(val_of(cursor->key), val_of(value)) ? value.length : sizeof(size_t));
-    end += end % 2;
-    memcpy(&lower, page + 12, sizeof lower);
-    for (size_t i = 16; i < lower && i < stat.ms_psize; i += sizeof offset) {
-        memcpy(&offset, page + i, sizeof offset);
-        if (offset == end)
-            return true;
-    }
-    return end == stat.ms_psize;
-}
-
 int cursor_delete(struct cursor *cursor, struct error *error)
 {
+    int rc = check_removal(cursor->transaction, cursor->database, cursor->key, cursor_value(cursor),
+                           error);
+    if (rc != 0)
+        return rc;
     count_out(cursor->transaction, cursor->database, cursor->term);
-    int rc = mdb_cursor_del(cursor->cursor, 0);
+    rc = mdb_cursor_del(cursor->cursor, 0);
     return rc == 0 ? 0 : lmdb_error(cursor->transaction, error, rc, cursor->database, cursor->key);
 }

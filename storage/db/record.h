@@ -1,6 +1,6 @@
 /* record.h - records with checksums. A database holds a record's content followed by 8 bytes of
  * checksum (state_hash.h), which each write computes and each read verifies. Damage is noted
- * (damage.h). It fails a read, but neither a put nor a delete.
+ * (damage.h). It fails a read, but a put or a delete only if a page's header is damaged (pages.h).
  *
  * Content that was read is borrowed until the transaction ends, and in a write transaction only
  * until its next put or delete. Never pass borrowed content to a put.
@@ -99,7 +99,6 @@ struct cursor {
     struct slice content;
     struct state_hash term;
     bool damaged; /* Neither its key nor its content can be trusted. */
-    bool broken;  /* The move has failed at a record with impossible lengths; the next may work. */
     bool lenient; /* Moves arrive at a damaged record without an error. */
 };
 
@@ -120,9 +119,6 @@ int cursor_open_lenient(struct transaction *transaction, enum database database,
 int cursor_check(const struct cursor *cursor, struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
-/* Returns whether the lengths of a damaged record are right, in a read transaction. LMDB would
- * otherwise ruin the page when it deletes the record. */
-bool cursor_fits_page(const struct cursor *cursor);
 /* Deletes the current record; cursor_next() then moves to the one after it. */
 int cursor_delete(struct cursor *cursor, struct error *error);
 

@@ -1,16 +1,16 @@
-/* Removes the damage, and runs the steps that derive what is missing. */
+/* Runs the steps that derive what is missing from the copy, and puts that in place. */
 #include "storage/repair/repair_internal.h"
 
 #include "base/logger.h"
 #include "storage/apply/meta.h"
-#include "storage/db/state_hash.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-/* Trying each bit takes time by the square of the size: a second for this one. */
-enum { CORRECTED_BYTES_MAX = 32 * 1024 };
+#include <unistd.h>
 
 /* ---- For the steps ---- */
 
@@ -70,170 +70,6 @@ int repair_add(struct repair *repair, enum database database, struct key key, st
                                repair->error);
 }
 
-/* ---- Damaged records ---- */
-
-/* Finds the one bit that keeps a record from matching its checksum, and flips it. `bytes` has the
- * key, the content and the checksum. */
-static bool correct(enum database database, uint8_t *bytes, size_t key_length, size_t length)
-{
-    struct slice key = slice_of(bytes, key_length);
-    struct slice content = slice_of(bytes + key_length, length - key_length - RECORD_CHECK_SIZE);
-    for (size_t bit = 0; bit < length * 8; bit++) {
-        bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
-        if (state_hash_term((uint8_t)database, key, content).low ==
-            get_u64(content.data + content.length))
-            return true;
-        bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
-    }
-    return false;
-}
-
-struct survey {
-    uint64_t sound;
-    uint64_t faults;        /* Records that are damaged or out of order. */
-    bool misfits;           /* One has wrong lengths. */
-    struct state_hash hash; /* Of the sound ones. */
-};
-
-/* A damaged key may have misled later writes, so the order is checked, too. */
-static int survey(struct repair *repair, struct transaction *transaction, enum database database,
-                  struct survey *ret)
-{
-    struct cursor cursor = {0};
-    struct slice last = {0};
-    *ret = (struct survey){0};
-    int rc = cursor_open_lenient(transaction, database, slice_of(NULL, 0), &cursor, repair->error);
-    for (; rc == 0 || cursor.broken; rc = cursor_next(&cursor, repair->error)) {
-        if (cursor.broken || cursor.damaged) {
-            ret->faults++;
-            ret->misfits |=
-                cursor.broken || transaction == repair->transaction || !cursor_fits_page(&cursor);
-            continue;
-        }
-        ret->faults += !key_is_after(cursor.key, last);
-        ret->sound++;
-        state_hash_add(&ret->hash, cursor.term);
-        last = cursor.key;
-    }
-    cursor_close(&cursor);
-    return rc == ERR_END ? 0 : rc;
-}
-
-static int delete_damaged(struct repair *repair, enum database database)
-{
-    struct cursor cursor = {0};
-    int rc = cursor_open_lenient(repair->transaction, database, slice_of(NULL, 0), &cursor,
-                                 repair->error);
-    while (rc == 0 && (!cursor.damaged || (rc = cursor_delete(&cursor, repair->error)) == 0))
-        rc = cursor_next(&cursor, repair->error);
-    cursor_close(&cursor);
-    return rc == ERR_END ? 0 : rc;
-}
-
-static int put_corrected(struct repair *repair, const struct cursor *cursor)
-{
-    struct encoder *bytes = machine_scratch(repair->store);
-    size_t key_length = cursor->key.length;
-    bool small = !cursor->broken && cursor->content.length <= CORRECTED_BYTES_MAX;
-    if (small) {
-        encoder_bytes(bytes, cursor->key);
-        encoder_bytes(bytes, cursor_value(cursor));
-    }
-    if (!small || !correct(cursor->database, bytes->data, key_length, bytes->length)) {
-        repair->deleted[cursor->database]++;
-        return 0;
-    }
-    repair->corrected++;
-    /* A record that was written since, because this one was not found, is newer. */
-    return repair_add(repair, cursor->database, key_of_slice(slice_of(bytes->data, key_length)),
-                      slice_of(bytes->data + key_length, cursor->content.length));
-}
-
-/* A write that a damaged key has misled leaves a record twice. The one that a search finds is most
- * likely the newer. That is not enough for a progress: an old one would repeat messages unmarked. */
-static int put_sound(struct repair *repair, const struct cursor *cursor)
-{
-    enum database database = cursor->database;
-    struct slice content = cursor->content;
-    bool twice = repair_has(repair, database, key_of_slice(cursor->key));
-    if (twice && database == DATABASE_PROGRESS) {
-        repair->deleted[database]++;
-        progress_encode(machine_scratch(repair->store), &repair_lost_progress);
-        content = encoder_slice(&repair->store->scratch);
-    } else if (twice) {
-        (void)record_get(cursor->transaction, database, cursor->key, &content, NULL);
-    }
-    return record_put(repair->transaction, database, cursor->key, content, repair->error);
-}
-
-/* Writes either the damaged records that can be corrected, or the sound ones. */
-static int put_back(struct repair *repair, struct transaction *before, enum database database,
-                    bool damaged)
-{
-    struct cursor cursor = {0};
-    int put = 0;
-    int rc = cursor_open_lenient(before, database, slice_of(NULL, 0), &cursor, repair->error);
-    for (; put == 0 && (rc == 0 || cursor.broken); rc = cursor_next(&cursor, repair->error))
-        if (damaged == (cursor.broken || cursor.damaged))
-            put = damaged ? put_corrected(repair, &cursor) : put_sound(repair, &cursor);
-    cursor_close(&cursor);
-    return put != 0 ? put : rc == ERR_END ? 0 : rc;
-}
-
-static int page_error(struct repair *repair, enum database database)
-{
-    return error_set(repair->error, ERR_CORRUPT, "database %s has a damaged page",
-                     database_name(database));
-}
-
-/* LMDB trusts the lengths in a page that it changes, so a database with damage is written anew.
- * Only those of the messages are too large for that. Adds the records to *hash. */
-static int sweep_database(struct repair *repair, struct transaction *before, enum database database,
-                          struct state_hash *hash)
-{
-    bool anew = !damage_is_in_message(database);
-    struct survey found;
-    int rc = survey(repair, before, database, &found);
-    if (rc == 0 && found.misfits && !anew)
-        return page_error(repair, database);
-    if (rc == 0 && found.faults > 0) {
-        uint64_t sound = found.sound;
-        rc = anew ? record_clear(repair->transaction, database, repair->error)
-                  : delete_damaged(repair, database);
-        if (rc == 0 && anew)
-            rc = put_back(repair, before, database, false);
-        if (rc == 0)
-            rc = put_back(repair, before, database, true);
-        if (rc == 0)
-            rc = survey(repair, repair->transaction, database, &found);
-        if (rc == 0 && (found.faults > 0 || (!anew && found.sound < sound)))
-            rc = page_error(repair, database);
-    }
-    if (database_replicated(database))
-        state_hash_add(hash, found.hash);
-    return rc;
-}
-
-static int sweep_all(struct repair *repair)
-{
-    struct state_hash hash = {0};
-    struct transaction before;
-    int rc = transaction_begin(repair->store->environment, false, &before, repair->error);
-    for (int i = 0; rc == 0 && i < DATABASE_COUNT; i++) {
-        rc = sweep_database(repair, &before, (enum database)i, &hash);
-        if (rc == 0 && !damage_is_repairable((enum database)i) && repair->deleted[i] > 0)
-            rc = error_set(repair->error, ERR_CORRUPT,
-                           "database %s: the checksum does not match, and no other record tells "
-                           "what it held",
-                           database_name((enum database)i));
-    }
-    transaction_abort(&before);
-    repair->transaction->hash = hash;
-    if (rc == 0) /* Broken records have left their errors. */
-        *repair->error = (struct error){0};
-    return rc;
-}
-
 /* ---- Idempotency keys ---- */
 
 static int index_request(struct repair *repair, struct slice key, struct slice content)
@@ -264,8 +100,8 @@ static int run_steps(struct repair *repair)
     struct store *store = repair->store;
     struct error *error = repair->error;
     int rc = machine_begin(store, error);
-    if (rc == 0)
-        rc = sweep_all(repair);
+    repair->transaction = &store->transaction;
+    repair->transaction->hash = repair->copied_hash;
     if (rc == 0)
         rc = meta_get_level(repair->transaction, &store->level, error);
     if (rc == 0)
@@ -294,20 +130,48 @@ static int run_steps(struct repair *repair)
     return rc == 0 ? environment_sync(store->environment, error) : rc;
 }
 
+#define COPY "repair" /* The copy's directory, inside the store's. */
+
+static void remove_copy(int directory)
+{
+    (void)unlinkat(directory, COPY "/data.mdb", 0);
+    (void)unlinkat(directory, COPY "/lock.mdb", 0);
+    (void)unlinkat(directory, COPY, AT_REMOVEDIR);
+}
+
+static int replace_store(struct repair *repair, const char *path,
+                         const struct store_options *options)
+{
+    char copy[PATH_MAX + 16];
+    snprintf(copy, sizeof copy, "%s/" COPY, path);
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return error_system(repair->error, errno, "open the directory");
+    remove_copy(directory);
+    int rc = repair_copy(repair, path, copy, options->map_bytes);
+    if (rc == 0)
+        rc = machine_open(copy, options, &repair->store, repair->error);
+    if (rc == 0)
+        rc = run_steps(repair);
+    store_close(repair->store);
+    if (rc == 0 && (renameat(directory, COPY "/data.mdb", directory, "data.mdb") != 0 ||
+                    fsync(directory) != 0))
+        rc = error_system(repair->error, errno, "replace data.mdb");
+    remove_copy(directory);
+    close(directory);
+    return rc;
+}
+
 int store_repair(const char *directory, const struct store_options *options,
                  struct repair_report *ret_report, struct encoder *losses, struct error *error)
 {
     struct error failure = {0};
-    struct store *store = NULL;
-    int rc = machine_open(directory, options, &store, &failure);
-    struct repair repair = {
-        .store = store, .transaction = &store->transaction, .error = &failure, .losses = losses};
-    if (rc == 0)
-        rc = run_steps(&repair);
-    store_close(store);
+    struct repair repair = {.error = &failure, .losses = losses};
+    int rc = replace_store(&repair, directory, options);
     if (rc != 0)
         return error_set(error, rc, "repair the store in %s: %s", directory, failure.text);
-    *ret_report = (struct repair_report){.corrected = repair.corrected};
+    *ret_report =
+        (struct repair_report){.corrected = repair.corrected, .page_faults = repair.page_faults};
     for (int i = 0; i < DATABASE_COUNT; i++) {
         ret_report->deleted += repair.deleted[i];
         if (repair.deleted[i] > 0)

@@ -9,6 +9,8 @@ struct repair {
     struct store *store;
     struct transaction *transaction;
     struct error *error;
+    struct state_hash copied_hash;
+    uint64_t page_faults;
     uint64_t corrected;
     uint64_t deleted[DATABASE_COUNT];
     struct encoder *losses;
@@ -35,5 +37,8 @@ int repair_messages(struct repair *repair);
 int repair_tell_messages(struct repair *repair);
 /* Last: the indexes of deliveries, and the counters of publishers. */
 int repair_deliveries(struct repair *repair);
+
+/* Makes the store that the steps work on. */
+int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
 
 #endif

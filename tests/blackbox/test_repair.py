@@ -129,16 +129,14 @@ def test_a_wrong_length_harms_no_other_record(node, receiver, key_byte):
     expect_sound(node)
 
 
-def test_a_page_of_messages_with_a_wrong_length_is_left_alone(node):
+def test_a_page_of_messages_with_a_wrong_length_keeps_the_others(node):
     node.topic()
     for number in range(5):
         node.publish(number)
     assert node.stop() == 0
     damage(node, "msg", 2, key_byte=-8, bits=4)
-    node.start()
-    wait_until(lambda: "state is damaged" in node.log(), "it is found")
-    assert node.stop() == 0
-    assert node.start().message(5)["payload"] == 4
+    start_damaged(node)
+    assert listed(node) == [1, 2, 4, 5]
     node.wait_log("database msg has a damaged page")
 
 

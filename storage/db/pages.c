@@ -1,0 +1,456 @@
+/* The file of LMDB 0.9 (mdb.c). The newer of two meta pages has the roots of two trees: that of the
+ * free pages, and the main one, whose records are the roots of the databases.
+ *
+ *     branch, leaf    header | offsets of the nodes | gap | nodes, up to the page's end
+ *     node            header | key | in a leaf: the value, or the number of its overflow page
+ *     overflow page   header | value, which goes on in the next pages */
+#include "storage/db/pages.h"
+
+#include "base/memory.h"
+#include "storage/db/schema.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <lmdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static_assert(MDB_VERSION_MAJOR == 0 && sizeof(size_t) == 8, "the layout of LMDB's pages");
+
+enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8 };
+enum { NODE_OVERFLOW = 1, NODE_DATABASE = 2 };
+enum { META_PAGES = 2, PAGE_BYTES_MIN = 4096, PAGE_BYTES_MAX = 32768, DEPTH_MAX = 32 };
+#define META_MAGIC 0xBEEFC0DEu
+
+struct page_header {
+    uint64_t number;
+    uint16_t unused;
+    uint16_t flags;
+    union {
+        struct {
+            uint16_t gap_start;
+            uint16_t gap_end;
+        };
+        uint32_t overflow_pages;
+    };
+};
+
+struct node_header {
+    uint32_t size; /* Of the value. In a branch, `size` and `flags` are the child's number. */
+    uint16_t flags;
+    uint16_t key_size;
+};
+
+struct tree {
+    uint32_t page_bytes; /* Only in the tree of free pages. */
+    uint16_t flags;
+    uint16_t depth;
+    uint64_t page_counts[3];
+    uint64_t records;
+    uint64_t root;
+};
+
+struct meta_page {
+    struct page_header header;
+    uint32_t magic;
+    uint32_t version;
+    uint64_t map[2];
+    struct tree free;
+    struct tree main;
+    uint64_t last_page;
+    uint64_t transaction;
+};
+
+static uint64_t number_at(const uint8_t *bytes)
+{
+    uint64_t number;
+    memcpy(&number, bytes, sizeof number);
+    return number;
+}
+
+static uint64_t overflow_pages(const struct page_map *map, uint64_t value_bytes)
+{
+    return (sizeof(struct page_header) + value_bytes - 1) / map->page_bytes + 1;
+}
+
+static bool overflow_is_sound(const struct page_map *map, const struct page_header *header,
+                              uint64_t number, uint64_t value_bytes)
+{
+    uint64_t needed = overflow_pages(map, value_bytes);
+    if (header->number != number || header->flags != PAGE_OVERFLOW ||
+        header->overflow_pages < needed)
+        return false;
+    /* A value that shrank within its transaction has kept its pages. Those have no header. */
+    for (uint64_t at = number + needed, first; at < number + header->overflow_pages; at++)
+        if (pread(map->file, &first, sizeof first, (off_t)(at * map->page_bytes)) != sizeof first ||
+            first == at)
+            return false;
+    return true;
+}
+
+/* ---- An open file ---- */
+
+void page_map_locate(struct page_map *map, const void *key)
+{
+    const uint8_t *page = (const uint8_t *)key - (uintptr_t)key % map->page_bytes;
+    /* The larger pages of another machine are not aligned in memory. */
+    if (map->page_bytes > sysconf(_SC_PAGESIZE))
+        *map = (struct page_map){0};
+    else
+        map->start = (uintptr_t)page - number_at(page) * map->page_bytes;
+}
+
+/* Returns NULL for a page that the transaction has changed: that is on the heap. */
+static const struct page_header *page_of(const struct page_map *map, const void *data,
+                                         uint64_t *ret_number)
+{
+    uint64_t offset = (uintptr_t)data - map->start;
+    if (offset >= map->bytes)
+        return NULL;
+    *ret_number = offset >> __builtin_ctz(map->page_bytes);
+    return (const void *)((const uint8_t *)data - (offset & (map->page_bytes - 1)));
+}
+
+bool page_map_is_in_place(const struct page_map *map, const void *data)
+{
+    uint64_t number;
+    const struct page_header *page = page_of(map, data, &number);
+    /* Only in an overflow page does a value follow the header. */
+    return page == NULL || data == page + 1 || (page->number == number && page->flags == PAGE_LEAF);
+}
+
+bool page_map_can_free(const struct page_map *map, struct slice value)
+{
+    uint64_t number;
+    const struct page_header *page = page_of(map, value.data, &number);
+    return page == NULL || (const void *)value.data != page + 1 ||
+           overflow_is_sound(map, page, number, value.length);
+}
+
+/* ---- Nodes ---- */
+
+struct node {
+    struct node_header header;
+    struct slice key;
+    const uint8_t *data;
+    size_t bytes; /* What it takes of the page. */
+};
+
+static int node_count(const struct page_header *page)
+{
+    return (page->gap_start - (int)sizeof *page) / 2;
+}
+
+/* Returns false if the node does not lie within the page. */
+static bool node_read(const struct page_header *page, size_t page_bytes, int index,
+                      struct node *ret)
+{
+    const uint8_t *bytes = (const uint8_t *)page;
+    size_t at = ((const uint16_t *)(page + 1))[index];
+    if (at < page->gap_start || at + sizeof ret->header > page_bytes)
+        return false;
+    memcpy(&ret->header, bytes + at, sizeof ret->header);
+    ret->bytes = sizeof ret->header + ret->header.key_size;
+    if (page->flags == PAGE_LEAF)
+        ret->bytes += ret->header.flags & NODE_OVERFLOW ? sizeof(uint64_t) : ret->header.size;
+    ret->bytes += ret->bytes % 2;
+    if (at + ret->bytes > page_bytes)
+        return false;
+    ret->key = slice_of(bytes + at + sizeof ret->header, ret->header.key_size);
+    ret->data = ret->key.data + ret->key.length;
+    return true;
+}
+
+static bool nodes_fill_page(const struct page_header *page, size_t page_bytes)
+{
+    struct node node;
+    size_t end = page->gap_end;
+    for (int i = 0; i < node_count(page); i++) {
+        if (!node_read(page, page_bytes, i, &node))
+            return false;
+        end += node.bytes;
+    }
+    return end == page_bytes;
+}
+
+/* Searches a leaf as LMDB does. Returns the key's index, or -1. */
+static int node_search(const struct page_header *page, size_t page_bytes, struct slice key)
+{
+    struct node node;
+    for (int low = 0, high = node_count(page) - 1; low <= high;) {
+        int middle = (low + high) / 2;
+        if (!node_read(page, page_bytes, middle, &node))
+            break;
+        if (slice_equal(key, node.key))
+            return middle;
+        if (key_is_after(key, node.key))
+            low = middle + 1;
+        else
+            high = middle - 1;
+    }
+    return -1;
+}
+
+/* ---- A closed file ---- */
+
+struct walk {
+    struct page_map map;
+    uint64_t pages;
+    uint8_t *used; /* A bit for each page. */
+    const char *only;
+    uint64_t pages_max;
+    const struct pages_visitor *visitor; /* NULL: the first fault ends the walk. */
+    uint64_t faults;
+    struct error *error;
+};
+
+struct tree_walk {
+    struct walk *walk;
+    enum { TREE_MAIN, TREE_FREE, TREE_DATABASE } kind;
+    const char *name;
+    uint64_t pages_left;
+    uint64_t records;
+};
+
+static int walk_tree(struct tree_walk *at, const struct tree *tree);
+
+/* Returns 0 if the walk goes on. */
+static int fault(struct tree_walk *at, uint64_t number, bool in_branch)
+{
+    at->walk->faults++;
+    if (at->walk->visitor != NULL &&
+        (at->kind == TREE_FREE || (at->kind == TREE_DATABASE && !in_branch)))
+        return 0;
+    return error_set(at->walk->error, ERR_CORRUPT, "%s%s has a damaged page (number %" PRIu64 ")",
+                     at->kind == TREE_DATABASE ? "database " : "", at->name, number);
+}
+
+/* What lies beyond the file's end reads as zeros. */
+static int read_pages(struct walk *walk, uint64_t number, void *buffer, size_t size)
+{
+    size_t done = 0;
+    for (ssize_t got = 1; got > 0 && done < size; done += (size_t)got) {
+        got = pread(walk->map.file, (uint8_t *)buffer + done, size - done,
+                    (off_t)(number * walk->map.page_bytes + done));
+        if (got < 0)
+            return error_system(walk->error, errno, "read page %" PRIu64 " of data.mdb", number);
+    }
+    memset((uint8_t *)buffer + done, 0, size - done);
+    return 0;
+}
+
+static bool are_in_file(const struct walk *walk, uint64_t first, uint64_t count)
+{
+    return first >= META_PAGES && first < walk->pages && count <= walk->pages - first;
+}
+
+/* Returns false if one of the pages does not exist, or has another use already. */
+static bool claim(struct walk *walk, uint64_t first, uint64_t count)
+{
+    if (!are_in_file(walk, first, count))
+        return false;
+    for (uint64_t i = first; i < first + count; i++) {
+        if (walk->used[i / 8] & 1u << i % 8)
+            return false;
+        walk->used[i / 8] |= (uint8_t)(1u << i % 8);
+    }
+    return true;
+}
+
+/* The value has a count, and so many page numbers. */
+static bool claim_free_pages(struct walk *walk, struct slice value)
+{
+    if (value.length < 8 || number_at(value.data) >= value.length / 8)
+        return false;
+    for (uint64_t i = number_at(value.data); i > 0; i--)
+        if (!claim(walk, number_at(value.data + 8 * i), 1))
+            return false;
+    return true;
+}
+
+static int walk_database(struct tree_walk *at, uint64_t number, const struct node *node)
+{
+    struct walk *walk = at->walk;
+    struct tree tree;
+    char name[64] = "";
+    if (node->header.flags != NODE_DATABASE || node->header.size != sizeof tree ||
+        node->key.length >= sizeof name)
+        return fault(at, number, true);
+    memcpy(name, node->key.data, node->key.length);
+    memcpy(&tree, node->data, sizeof tree);
+    if (tree.flags != 0)
+        return fault(at, number, true);
+    if (walk->only != NULL && strcmp(name, walk->only) != 0)
+        return 0;
+    struct tree_walk inner = {walk, TREE_DATABASE, name, walk->pages_max, 0};
+    int rc = walk->visitor == NULL
+                 ? 0
+                 : walk->visitor->database(walk->visitor->context, name, tree.records);
+    return rc == 0 ? walk_tree(&inner, &tree) : rc;
+}
+
+/* Reads a value's overflow pages, if the walk needs them. The caller frees *ret_pages. */
+static int walk_overflow(struct tree_walk *at, uint64_t leaf, const struct node *node,
+                         struct page_header **ret_pages)
+{
+    struct walk *walk = at->walk;
+    uint64_t first = number_at(node->data);
+    uint64_t count = overflow_pages(&walk->map, node->header.size);
+    size_t size = sizeof **ret_pages + node->header.size;
+    int rc = claim(walk, first, count) ? 0 : fault(at, leaf, false);
+    if (rc != 0 || !are_in_file(walk, first, count) ||
+        (walk->visitor == NULL && at->kind == TREE_DATABASE))
+        return rc;
+    *ret_pages = malloc(size);
+    if (*ret_pages == NULL)
+        return error_system(walk->error, ENOMEM, "read page %" PRIu64 " of data.mdb", first);
+    rc = read_pages(walk, first, *ret_pages, size);
+    if (rc == 0 && !overflow_is_sound(&walk->map, *ret_pages, first, node->header.size))
+        rc = fault(at, first, false);
+    return rc;
+}
+
+static int walk_record(struct tree_walk *at, const struct page_header *page, int index,
+                       const struct node *node)
+{
+    struct walk *walk = at->walk;
+    struct page_header *overflow = NULL;
+    struct slice value = slice_of(node->data, node->header.size);
+    at->records++;
+    if (at->kind == TREE_MAIN)
+        return walk_database(at, page->number, node);
+    int rc = node->header.flags > NODE_OVERFLOW ? fault(at, page->number, false) : 0;
+    if (rc == 0 && (node->header.flags & NODE_OVERFLOW)) {
+        rc = walk_overflow(at, page->number, node, &overflow);
+        if (overflow == NULL)
+            return rc;
+        value.data = (const uint8_t *)(overflow + 1);
+    }
+    if (rc == 0 && at->kind == TREE_FREE)
+        rc = claim_free_pages(walk, value) ? 0 : fault(at, page->number, false);
+    else if (rc == 0 && walk->visitor != NULL)
+        rc = walk->visitor->record(walk->visitor->context, node->key, value,
+                                   node_search(page, walk->map.page_bytes, node->key) == index);
+    free(overflow);
+    return rc;
+}
+
+/* A leaf has the height 1. */
+static int walk_page(struct tree_walk *at, uint64_t number, unsigned height)
+{
+    struct walk *walk = at->walk;
+    size_t page_bytes = walk->map.page_bytes;
+    bool branch = height > 1;
+    if (at->pages_left == 0)
+        return 0;
+    at->pages_left--;
+    if (!claim(walk, number, 1))
+        return fault(at, number, true);
+    struct page_header *page = memory_new(page_bytes);
+    int rc = read_pages(walk, number, page, page_bytes);
+    /* A page from elsewhere may have old records with valid checksums, so none of it is used. */
+    bool own = rc == 0 && page->number == number && page->gap_start <= page_bytes &&
+               page->flags == (branch ? PAGE_BRANCH : PAGE_LEAF);
+    int count = own ? node_count(page) : 0;
+    if (rc == 0 && (count <= 0 || !nodes_fill_page(page, page_bytes)))
+        rc = fault(at, number, branch);
+    for (int i = 0; rc == 0 && i < count; i++) {
+        int index = walk->pages_max == PAGES_ALL ? i : count - 1 - i;
+        struct node node;
+        if (!node_read(page, page_bytes, index, &node))
+            continue;
+        rc = branch
+                 ? walk_page(at, (uint64_t)node.header.flags << 32 | node.header.size, height - 1)
+                 : walk_record(at, page, index, &node);
+    }
+    free(page);
+    return rc;
+}
+
+static int walk_tree(struct tree_walk *at, const struct tree *tree)
+{
+    if (tree->root == UINT64_MAX && tree->records == 0)
+        return 0;
+    if (tree->depth == 0 || tree->depth > DEPTH_MAX)
+        return fault(at, tree->root, true);
+    int rc = walk_page(at, tree->root, tree->depth);
+    if (rc == 0 && at->pages_left > 0 && at->records != tree->records)
+        rc = fault(at, tree->root, false);
+    return rc;
+}
+
+/* Both must be sound: nothing tells whether a damaged one was the newer. */
+static int read_meta(struct walk *walk, struct meta_page *ret)
+{
+    for (uint64_t number = 0; number < META_PAGES; number++) {
+        struct meta_page meta;
+        int rc = read_pages(walk, number, &meta, sizeof meta);
+        if (rc != 0)
+            return rc;
+        uint32_t bytes = meta.free.page_bytes;
+        if (meta.header.number != number || meta.header.flags != PAGE_META ||
+            meta.magic != META_MAGIC || bytes < PAGE_BYTES_MIN || bytes > PAGE_BYTES_MAX ||
+            (bytes & (bytes - 1)) != 0 || meta.last_page > meta.map[1] / bytes)
+            return error_set(walk->error, ERR_CORRUPT, "the header of data.mdb is damaged");
+        walk->map.page_bytes = bytes;
+        if (number == 0 || meta.transaction > ret->transaction)
+            *ret = meta;
+    }
+    return 0;
+}
+
+static int walk_trees(struct walk *walk)
+{
+    struct tree_walk databases = {walk, TREE_MAIN, "the list of databases", PAGES_ALL, 0};
+    struct tree_walk free_pages = {walk, TREE_FREE, "the list of free pages", PAGES_ALL, 0};
+    struct meta_page meta = {0};
+    int rc = read_meta(walk, &meta);
+    if (rc != 0)
+        return rc;
+    walk->pages = meta.last_page + 1;
+    walk->used = calloc(walk->pages / 8 + 1, 1);
+    if (walk->used == NULL)
+        return error_system(walk->error, ENOMEM, "check %" PRIu64 " pages", walk->pages);
+    rc = walk_tree(&databases, &meta.main);
+    if (rc == 0 && walk->only == NULL)
+        rc = walk_tree(&free_pages, &meta.free);
+    free(walk->used);
+    return rc;
+}
+
+static int walk_file(struct walk *walk, const char *directory)
+{
+    char path[PATH_MAX + 16];
+    struct stat status;
+    snprintf(path, sizeof path, "%s/data.mdb", directory);
+    if (walk->visitor == NULL &&
+        (stat(path, &status) != 0 || status.st_size < (off_t)META_PAGES * PAGE_BYTES_MIN))
+        return 0;
+    walk->map.file = open(path, O_RDONLY | O_CLOEXEC);
+    if (walk->map.file < 0)
+        return error_system(walk->error, errno, "open data.mdb");
+    int rc = walk_trees(walk);
+    close(walk->map.file);
+    return rc;
+}
+
+int pages_check(const char *directory, const char *only, uint64_t pages_max, struct error *error)
+{
+    struct walk walk = {.only = only, .pages_max = pages_max, .error = error};
+    int rc = walk_file(&walk, directory);
+    return rc == 0 ? 0 : error_wrap(error, rc, "store in %s", directory);
+}
+
+int pages_salvage(const char *directory, const struct pages_visitor *visitor, uint64_t *ret_faults,
+                  struct error *error)
+{
+    struct walk walk = {.pages_max = PAGES_ALL, .visitor = visitor, .error = error};
+    int rc = walk_file(&walk, directory);
+    *ret_faults = walk.faults;
+    return rc;
+}

@@ -1,0 +1,52 @@
+/* pages.h - reads the pages of LMDB's file without trusting them.
+ *
+ * LMDB has no checksums, and believes every page number and length in its file. A bad block can make
+ * it crash, or free pages that other records use. So the pages are checked before LMDB gets them,
+ * and a damaged file is read only here. Nothing here writes.
+ * Thread: any. A file that is checked or salvaged must not change meanwhile. */
+#ifndef POSTOFFICE_STORAGE_PAGES_H
+#define POSTOFFICE_STORAGE_PAGES_H
+
+#include "base/codec.h"
+#include "base/error.h"
+
+/* ---- An open file ---- */
+
+/* Where LMDB has mapped the file. Zeroed: unknown, and every page counts as sound. */
+struct page_map {
+    uintptr_t start;
+    uint64_t bytes;
+    uint32_t page_bytes;
+    int file;
+};
+
+/* Sets `start` from any key that a read transaction has returned. */
+void page_map_locate(struct page_map *map, const void *key);
+/* Returns false if this key or value lies in a leaf that belongs elsewhere in the file. */
+bool page_map_is_in_place(const struct page_map *map, const void *data);
+/* Returns whether LMDB would free the right pages if this value were deleted or replaced. */
+bool page_map_can_free(const struct page_map *map, struct slice value);
+
+/* ---- A closed file ---- */
+
+#define PAGES_ALL UINT64_MAX
+
+/* Checks the list of free pages, and up to `pages_max` pages of each database's tree, from the
+ * highest keys down. With `only`, it checks nothing but the way to that database, and its tree. A
+ * file that LMDB has yet to create is sound. Errors: ERR_CORRUPT, ERR_IO. */
+int pages_check(const char *directory, const char *only, uint64_t pages_max, struct error *error);
+
+struct pages_visitor {
+    /* Announces the database of the next records, and how many it should have. */
+    int (*database)(void *context, const char *name, uint64_t records);
+    /* The record may be damaged. `found` says whether a search of its page finds it. */
+    int (*record)(void *context, struct slice key, struct slice value, bool found);
+    void *context;
+};
+
+/* Visits each record that can be reached, in stored order, and counts the faults that it passes.
+ * Errors: the visitor's; ERR_IO; ERR_CORRUPT if a damaged page leads to others, which may be sound. */
+int pages_salvage(const char *directory, const struct pages_visitor *visitor, uint64_t *ret_faults,
+                  struct error *error);
+
+#endif
