@@ -235,9 +235,12 @@ enum {
     BOUND_TOPIC_NAME = 255,
     BOUND_KEY = 255,
     BOUND_IDEMPOTENCY_KEY = 255,
-    /* Keys of requests that are remembered: a day of 115 a second, and some 4 GiB of the store.
+    /* Keys of requests that are remembered: a day of 115 a second, and some 2 GiB of the store.
      * Beyond it a request with a new key gets 429. --max-idempotency-keys replaces it. */
     BOUND_IDEMPOTENCY_KEYS = 10 * 1000 * 1000,
+    /* For so many of those, one hint may wait in memory: 33,000 in all. More would share more
+     * pages, but a start reads twice their number of rows. */
+    BOUND_IDEMPOTENCY_KEYS_A_HINT = 300,
     BOUND_ATTRIBUTES = 100,
     BOUND_ATTRIBUTE_NAME = 256,
     BOUND_ATTRIBUTE_VALUE = 1024,

@@ -108,8 +108,6 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, s
 /* Removes keys that expire later than a new key would. They were made while the log's clock was
  * ahead. */
 int idempotency_set_clock(struct store *store, struct error *error);
-/* Call this after a commit: new views now see its keys. */
-void idempotency_committed(struct store *store);
 
 /* Ordering: apply_order.c. Call order_hold() when a row enters a state in which it keeps its place,
  * and order_free() before it leaves that state. Both ignore rows that keep no place. */

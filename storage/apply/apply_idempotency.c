@@ -13,10 +13,7 @@
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
-enum {
-    EXPIRED_A_REQUEST = 4,
-    RECENT_KEYS_MAX = 16 * 1024, /* The limit of a linear search. */
-};
+enum { EXPIRED_A_REQUEST = 4 };
 
 /* `until_ms` is as stored; 0: there is no such key. */
 static bool has_expired(const struct store *store, uint64_t until_ms, uint64_t now_ms)
@@ -99,19 +96,11 @@ int idempotency_set_clock(struct store *store, struct error *error)
 }
 
 /* A key that is lost to damage has expired. Errors: ERR_NOT_FOUND. */
-static int find(struct transaction *transaction, struct slice key, struct idempotency_row *ret_row,
+static int find(struct store *store, struct slice key, struct idempotency_row *ret_row,
                 struct error *error)
 {
-    struct slice content;
-    int rc = record_get(transaction, DATABASE_IDEMPOTENCY, key, &content, error);
-    if (rc == ERR_CORRUPT && record_is_lost(transaction, rc)) {
-        *ret_row = (struct idempotency_row){0};
-        return 0;
-    }
-    if (rc != 0)
-        return rc;
-    rc = idempotency_row_decode(content, ret_row);
-    return rc == 0 ? 0 : record_error(error, rc, DATABASE_IDEMPOTENCY, key);
+    return idempotency_index_find(&store->idempotency_index, &store->transaction, key, ret_row,
+                                  error);
 }
 
 static void replay(const struct idempotency *request, const struct idempotency_row *row,
@@ -128,30 +117,6 @@ static void replay(const struct idempotency *request, const struct idempotency_r
 
 /* ---- During a commit ---- */
 
-static void recent_keys_add(struct recent_keys *keys, struct slice key)
-{
-    keys->hashes = memory_grow(keys->hashes, &keys->capacity, keys->count, sizeof *keys->hashes);
-    keys->hashes[keys->count++] = key_hash(key);
-}
-
-static bool recent_keys_has(const struct recent_keys *keys, struct slice key)
-{
-    uint64_t hash = key_hash(key);
-    for (size_t i = 0; i < keys->count; i++)
-        if (keys->hashes[i] == hash)
-            return true;
-    return false;
-}
-
-void idempotency_committed(struct store *store)
-{
-    struct recent_keys *keys = &store->recent_keys;
-    keys->count -= keys->committing;
-    if (keys->count > 0)
-        memmove(keys->hashes, keys->hashes + keys->committing, keys->count * sizeof *keys->hashes);
-    keys->committing = 0;
-}
-
 /* Looks the key up in the last commit. *ret_new is false if it is not certain that the key is
  * new. */
 static int check_last_commit(struct store *store, struct transaction *past, struct slice key,
@@ -159,12 +124,12 @@ static int check_last_commit(struct store *store, struct transaction *past, stru
 {
     struct idempotency_row row = {0};
     uint64_t count = 0;
-    int rc = find(past, key, &row, error);
+    int rc = idempotency_index_find(&store->idempotency_index, past, key, &row, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    rc = record_count(past, DATABASE_IDEMPOTENCY, &count, error);
+    rc = record_count(past, DATABASE_IDEMPOTENCY_TIME, &count, error);
     *ret_new = has_expired(store, row.until_ms, store->global.clock_ms) &&
-               count + store->recent_keys.count < keys_max;
+               count + store->idempotency_index.uncommitted < keys_max;
     return rc;
 }
 
@@ -173,8 +138,8 @@ static int is_surely_new(struct store *store, struct slice key, uint64_t keys_ma
 {
     struct transaction past;
     *ret_new = false;
-    if (store->transaction.deferred == NULL || store->recent_keys.count > RECENT_KEYS_MAX ||
-        recent_keys_has(&store->recent_keys, key))
+    if (store->transaction.deferred == NULL ||
+        idempotency_index_may_be_recent(&store->idempotency_index, key))
         return 0;
     int rc = transaction_begin(store->environment, false, &past, error);
     if (rc != 0)
@@ -197,7 +162,7 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, s
     struct idempotency_row row;
     int rc = forget_expired(store, now_ms, error);
     if (rc == 0)
-        rc = find(&store->transaction, key, &row, error);
+        rc = find(store, key, &row, error);
     if (rc == 0 && !has_expired(store, row.until_ms, now_ms))
         return record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY, key);
     if (rc == 0)
@@ -230,7 +195,7 @@ static int check(struct store *store, const struct idempotency *request, uint64_
         rc = forget_expired(store, store->global.clock_ms, error);
     if (rc != 0)
         return rc;
-    rc = find(&store->transaction, key_slice(&key), &row, error);
+    rc = find(store, key_slice(&key), &row, error);
     if (rc == 0 && is_valid(store, &row)) {
         replay(request, &row, result);
         return 0;
@@ -239,7 +204,7 @@ static int check(struct store *store, const struct idempotency *request, uint64_
         return forget(store, key_slice(&key), row.until_ms, error);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = record_count(&store->transaction, DATABASE_IDEMPOTENCY, &count, error);
+    rc = record_count(&store->transaction, DATABASE_IDEMPOTENCY_TIME, &count, error);
     if (rc == 0 && count >= keys_max)
         result->code = ERR_BUSY;
     return rc;
@@ -266,14 +231,16 @@ static int remember(struct store *store, const struct idempotency *request,
         row.topic_id = result->topic_id;
     struct key time_key = key_of_idempotency_time(row.until_ms, key_slice(&key));
     memcpy(row.request_hash, request->request_hash, sizeof row.request_hash);
-    recent_keys_add(&store->recent_keys, key_slice(&key));
+    bool by_time = store->level >= FEATURE_LEVEL_KEYS_BY_TIME && row.until_ms < HINT_UNTIL_MS_END;
+    idempotency_index_add(&store->idempotency_index, key_slice(&key), by_time ? row.until_ms : 0);
     idempotency_row_encode(machine_scratch(store), &row);
-    int rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY, key_slice(&key),
-                           encoder_slice(&store->scratch), error);
-    if (rc == 0)
-        rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key),
-                           slice_of(NULL, 0), error);
-    return rc;
+    struct slice content = encoder_slice(&store->scratch);
+    int rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key),
+                           by_time ? content : slice_of(NULL, 0), error);
+    if (rc != 0 || by_time)
+        return rc;
+    return record_insert(&store->transaction, DATABASE_IDEMPOTENCY, key_slice(&key), content,
+                         error);
 }
 
 int idempotency_apply(struct store *store, const struct command *command, apply_function *function,
@@ -287,7 +254,10 @@ int idempotency_apply(struct store *store, const struct command *command, apply_
         return command_error(error, rc,
                              command->type == COMMAND_MESSAGES ? "messages" : "replay start");
     uint64_t keys_max = command->keys_max != 0 ? command->keys_max : store->idempotency_keys_max;
-    rc = check(store, &request, keys_max, result, error);
+    rc = idempotency_index_load(&store->idempotency_index, &store->transaction, store->hash.low,
+                                error);
+    if (rc == 0)
+        rc = check(store, &request, keys_max, result, error);
     if (rc == 0 && result->code == 0)
         rc = function(store, command, result, error);
     if (rc == 0 && result->code == 0)
@@ -306,7 +276,7 @@ int apply_recovery_forget(struct store *store, const struct command *command,
         const struct idempotency request = idempotency_recovered(&gone.keys[i]);
         struct key key = key_of_idempotency(&request);
         struct idempotency_row row;
-        rc = find(&store->transaction, key_slice(&key), &row, error);
+        rc = find(store, key_slice(&key), &row, error);
         if (rc == 0) {
             rc = forget(store, key_slice(&key), row.until_ms, error);
             result->count++;

@@ -25,6 +25,17 @@ static bool holds_place(const struct delivery_row *row)
     return row->ordered && (row->state == DELIVERY_RETRYING || row->state == DELIVERY_AMBIGUOUS);
 }
 
+/* Another publisher may have indexed the message before. */
+static int index_key(struct store *store, const struct publisher_state *publisher, uint64_t key,
+                     uint64_t position, struct error *error)
+{
+    struct key at = key_of_key_index(publisher->topic_id, key, position);
+    if (store->level < FEATURE_LEVEL_SPARSE_KEY_INDEX)
+        return 0;
+    return record_put(&store->transaction, DATABASE_KEY_INDEX, key_slice(&at), slice_of(NULL, 0),
+                      error);
+}
+
 int order_hold(struct store *store, struct publisher_state *publisher, uint64_t position,
                const struct delivery_row *row, struct error *error)
 {
@@ -37,7 +48,9 @@ int order_hold(struct store *store, struct publisher_state *publisher, uint64_t 
     if (key == 0)
         return 0;
     int rc = blocked_get(&store->transaction, publisher->id, key, &blocked, error);
-    if (rc != 0 && rc != ERR_NOT_FOUND)
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        rc = index_key(store, publisher, key, position, error);
+    if (rc != 0)
         return rc;
     ++*(waits ? &blocked.waits : &blocked.stuck);
     if (blocked.head == 0 || position < blocked.head)
@@ -108,7 +121,9 @@ int order_park(struct store *store, struct publisher_state *publisher, uint64_t 
 {
     struct blocked_row blocked;
     int rc = blocked_get(&store->transaction, publisher->id, key, &blocked, error);
-    if (rc != 0 && rc != ERR_NOT_FOUND)
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        rc = index_key(store, publisher, key, position, error);
+    if (rc != 0)
         return rc;
     uint64_t old_first = blocked.first_parked;
     if (blocked.parked++ == 0)

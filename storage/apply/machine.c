@@ -129,7 +129,7 @@ void machine_close(struct store *store)
     free(store->flowing.ids);
     free(store->gathered.pieces);
     free(store->gathered.notes);
-    free(store->recent_keys.hashes);
+    idempotency_index_close(&store->idempotency_index);
     encoder_close(&store->scratch);
     arena_close(&store->arena);
 }

@@ -21,6 +21,7 @@
 #include "storage/db/state_marks.h"
 #include "storage/model/filter.h"
 #include "storage/tables/body.h"
+#include "storage/tables/idempotency_index.h"
 #include "storage/tables/progress.h"
 #include "storage/tables/settlement.h"
 #include "storage/tables/term_feed.h"
@@ -92,15 +93,6 @@ struct dirty_list {
     size_t capacity;
 };
 
-/* Keys of requests that were remembered since the last commit, by key_hash(): those that a new view
- * does not see. */
-struct recent_keys {
-    uint64_t *hashes;
-    size_t count;
-    size_t capacity;
-    size_t committing; /* The first so many are part of the commit under way. */
-};
-
 struct store {
     struct environment *environment;
     struct transaction transaction; /* txn NULL: none is open. */
@@ -109,7 +101,7 @@ struct store {
     uint64_t committing_index; /* The last entry of the commit under way. */
     struct deferred deferred;
     bool hash_waits; /* The deferred writes will change the state hash. */
-    struct recent_keys recent_keys;
+    struct idempotency_index idempotency_index;
     uint64_t idempotency_keys_max;
     struct global_row global;
     struct global_row global_written; /* As stored in LMDB. */

@@ -118,12 +118,13 @@ static int index_put(struct store *store, enum database database, struct key key
 static int indexes_put(struct store *store, struct error *error)
 {
     struct gathered *gathered = &store->gathered;
+    bool has_keys = store->level < FEATURE_LEVEL_SPARSE_KEY_INDEX;
     int rc = 0;
-    if (gathered->count > 1)
+    if (has_keys && gathered->count > 1)
         qsort(gathered->notes, gathered->count, sizeof *gathered->notes, by_key);
     for (size_t i = 0; rc == 0 && i < gathered->count; i++) {
         const struct gathered_note *note = &gathered->notes[i];
-        if (note->position != 0 && note->key != 0)
+        if (has_keys && note->position != 0 && note->key != 0)
             rc = index_put(store, DATABASE_KEY_INDEX,
                            key_of_key_index(note->topic_id, note->key, note->position), error);
         if (note->position != 0)

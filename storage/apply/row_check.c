@@ -94,6 +94,9 @@ static int decode(enum database database, struct slice key, struct slice content
         return key_read_due(key, &(uint64_t){0}, &(uint64_t){0});
     case DATABASE_IDEMPOTENCY:
         return idempotency_row_decode(content, &(struct idempotency_row){0});
+    case DATABASE_IDEMPOTENCY_TIME:
+        return content.length == 0 ? 0
+                                   : idempotency_row_decode(content, &(struct idempotency_row){0});
     case DATABASE_BLOCKED:
         return blocked_row_decode(content, &(struct blocked_row){0});
     case DATABASE_BLOCKED_FIRST:

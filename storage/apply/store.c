@@ -61,6 +61,10 @@ static int load(struct store *store, struct error *error)
         rc = meta_get_applied(store, error);
     if (rc == 0)
         rc = machine_load(store, error);
+    /* Otherwise the first request with a key loads it, and meets any damage. */
+    if (rc == 0 && store->applied_index != 0)
+        (void)idempotency_index_load(&store->idempotency_index, &store->transaction,
+                                     store->hash.low, NULL);
     transaction_abort(&store->transaction);
     return rc;
 }
@@ -202,7 +206,7 @@ static int take_end(struct store *store, struct error *error)
     /* The terms must be ready before the committed index is visible. */
     term_feed_commit(&store->term_feed);
     atomic_store(&store->committed_index, store->committing_index);
-    idempotency_committed(store);
+    idempotency_index_committed(&store->idempotency_index);
     return 0;
 }
 
@@ -292,6 +296,10 @@ static int prepare_commit(struct store *store, struct error *error)
     if (rc == 0)
         rc = settlements_sweep(store, error);
     if (rc == 0)
+        rc = idempotency_index_flush(&store->idempotency_index, &store->transaction,
+                                     store->idempotency_keys_max / BOUND_IDEMPOTENCY_KEYS_A_HINT,
+                                     machine_scratch(store), error);
+    if (rc == 0)
         rc = meta_put_applied(store, error);
     return rc == 0 ? 0
                    : error_wrap(error, rc, "commit the store at entry %llu",
@@ -311,7 +319,6 @@ int store_commit_begin(struct store *store, struct error *error)
     term_feed_seal(&store->term_feed);
     tally_commit(store);
     store->committing_index = store->applied_index;
-    store->recent_keys.committing = store->recent_keys.count;
     store->changed = false;
     store->pending_bytes = 0;
     committer_give(&store->committer, &store->transaction);

@@ -33,7 +33,7 @@
  *     rdue        publisher u32, due ms, position   -
  *     bkey        publisher u32, key hash u64       waiting and parked messages
  *     bfirst      publisher u32, first parked u64   key hash
- *     kidx        topic u32, key hash u64, position -
+ *     kidx        topic u32, key hash u64, position -; blocked.h
  *     sdue        topic u32, due ms u64, id u64     -
  *     sid         topic u32, id u64                 -; both: scheduled ones
  *     spos        id u64                            position, once released
@@ -41,7 +41,8 @@
  *     tpurge      topic u32                         - (the same)
  *     replay      id u32                            a replay job
  *     idem        scope u32, route u8, key          the request's result
- *     idem_time   until ms u64, key in idem         -
+ *     idem_time   until ms u64, key in idem         that result, unless idem has it
+ *     idem_hash   bucket u32                        idempotency_index.h
  *     done        first ms, index, part             run of settlements;
  *                                                   settlement.h
  *     token       id u32                            role, topics, digest
@@ -61,12 +62,13 @@
  *     done                          a part of its outdated rows with each commit
  *     idem, idem_time               a day later, by the next requests with a key; those of
  *                                   recovered messages once their host lists them no more
+ *     idem_hash                     the hints of removed keys, when their bucket gets new ones
  *     replay, audit, hist, histc    the oldest, above a number of rows (base/bounds.h)
  *     token                         when it is revoked
  *     link                          with the topic, by a user, or for a new one above BOUND_LINKS
  *
- * meta, done, fail, hist and histc are outside the state hash. Each node derives the last four from
- * the log, so they can change without a new feature level.
+ * meta, done, idem_hash, fail, hist and histc are outside the state hash. Each node derives the last
+ * five itself, so they can change without a new feature level.
  *
  * Decoders return 0, ERR_CORRUPT or ERR_VERSION, and borrow.
  * Thread: any; plain data. */
@@ -123,7 +125,8 @@ enum {
     X(DATABASE_HISTORY_CIRCUIT, 30, "histc", false)                                                \
     X(DATABASE_CHUNK, 31, "chunk", true)                                                           \
     X(DATABASE_GONE, 32, "gone", true)                                                             \
-    X(DATABASE_LINK, 33, "link", true)
+    X(DATABASE_LINK, 33, "link", true)                                                             \
+    X(DATABASE_IDEMPOTENCY_HASH, 34, "idem_hash", false)
 /* The databases of the search index (index.h), which has its own environment. */
 #define INDEX_DATABASES(X)                                                                         \
     X(INDEX_META, 200, "meta", false)                                                              \

@@ -26,6 +26,7 @@
  *                     payload; links, their marks, and the provenance of a message
  *     6      0.5.0    plans for a topic's limit (storage/tables/room.h); bounds of kept answers,
  *                     and of the releases of one entry;
+ *                     idempotency keys in the order of time; `kidx` only for messages that wait;
  *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
@@ -76,6 +77,8 @@ enum {
     FEATURE_LEVEL_ROOM = 6,
     FEATURE_LEVEL_ANSWERS = 6,
     FEATURE_LEVEL_RELEASES = 6,
+    FEATURE_LEVEL_KEYS_BY_TIME = 6,
+    FEATURE_LEVEL_SPARSE_KEY_INDEX = 6,
     FEATURE_LEVEL_FILTERS = 6,
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,

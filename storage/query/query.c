@@ -22,7 +22,7 @@ int query_identity(struct view *view, struct cluster_identity *ret, struct error
 
 int query_idempotency_keys(struct view *view, uint64_t *ret_count, struct error *error)
 {
-    return record_count(&view->transaction, DATABASE_IDEMPOTENCY, ret_count, error);
+    return record_count(&view->transaction, DATABASE_IDEMPOTENCY_TIME, ret_count, error);
 }
 
 /* ---- Lists of ids ---- */

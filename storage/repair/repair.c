@@ -86,9 +86,9 @@ static int check_request(struct repair *repair, struct slice key, struct slice c
 {
     struct slice request;
     uint64_t until_ms;
-    (void)content;
     int rc = key_read_idempotency_time(key, &until_ms, &request);
-    return rc != 0 || repair_has(repair, DATABASE_IDEMPOTENCY, key_of_slice(request))
+    return rc != 0 || content.length > 0 ||
+                   repair_has(repair, DATABASE_IDEMPOTENCY, key_of_slice(request))
                ? rc
                : record_delete(repair->transaction, DATABASE_IDEMPOTENCY_TIME, key, repair->error);
 }
@@ -123,6 +123,8 @@ static int run_steps(struct repair *repair)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY, index_request);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY_TIME, check_request);
+    if (rc == 0) /* The next start makes it again. */
+        rc = record_clear(repair->transaction, DATABASE_IDEMPOTENCY_HASH, error);
     if (rc == 0)
         rc = machine_flush(store, error);
     if (rc == 0)

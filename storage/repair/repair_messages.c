@@ -148,7 +148,8 @@ static int index_message(struct repair *repair, const struct head *head)
     if (listing == UNLISTED)
         rc = log_add_runs(repair->transaction, &store->scratch, store->level, head->topic_id, &pair,
                           1, repair->error);
-    if (rc == 0 && head->key != 0)
+    if (rc == 0 && head->key != 0 &&
+        (store->level < FEATURE_LEVEL_SPARSE_KEY_INDEX || repair->deleted[DATABASE_KEY_INDEX] > 0))
         rc = repair_add(repair, DATABASE_KEY_INDEX,
                         key_of_key_index(head->topic_id, head->key, head->position), nothing);
     return rc;

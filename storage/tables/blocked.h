@@ -3,7 +3,9 @@
  *
  * A parked message has no row of its own. A message is parked if its position is below the
  * publisher's `next`, at or above the first parked position of its key, and has no other state.
- * `kidx` leads from one such position to the next.
+ * `kidx` leads from one such position to the next. From FEATURE_LEVEL_SPARSE_KEY_INDEX on, a message
+ * enters it only when it is parked or holds its key: each row dirties a page, and a healthy target
+ * needs none.
  * Errors: ERR_CORRUPT, ERR_IO. Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_BLOCKED_H
 #define POSTOFFICE_STORAGE_BLOCKED_H
@@ -34,7 +36,7 @@ static inline bool blocked_holds(const struct blocked_row *row, enum poison on_p
     return blocked_waits(row, on_poison) || row->parked > 0;
 }
 
-/* Finds the first position at or above `from` that has this key. Errors: ERR_END. */
+/* Finds the first position at or above `from` that `kidx` has for this key. Errors: ERR_END. */
 int key_index_next(struct transaction *transaction, uint32_t topic_id, uint64_t key, uint64_t from,
                    uint64_t *ret_position, struct error *error);
 

@@ -378,7 +378,7 @@ def test_a_repaired_node_gets_new_members(new_cluster, receiver):
     first.publisher(receiver.url, active=False, ordering="key")
     before, _, after = (first.publish_keyed(each, "a") for each in range(3))
     assert first.stop() == 0
-    for database, number in [("msg", 1), ("hot", 0), ("kidx", 0), ("topic", 0)]:
+    for database, number in [("msg", 1), ("hot", 0), ("log", 0), ("topic", 0)]:
         damage(first, database, number)
     start_damaged(first)
     for number in (2, 3):

@@ -68,6 +68,17 @@ void story_add_link(struct story *story)
     encoder_close(&mark);
 }
 
+void story_add_hint(struct story *story)
+{
+    struct command_level level = {.level = FEATURE_LEVEL_KEYS_BY_TIME, .version = slice_text("0")};
+    struct idempotency request = fixture_request("hinted", "[]");
+    uint32_t count;
+    command_level_encode(&story->entry, 2000, &level);
+    encode_messages_once(&story->entry, 2000, &request, 1, 0, "");
+    fixture_apply(&story->fixture, &story->entry, &count);
+    fixture_commit(&story->fixture);
+}
+
 void story_add_newest(struct story *story)
 {
     char payload[RUN_CHUNK_BYTES + 1];

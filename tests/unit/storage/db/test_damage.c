@@ -208,7 +208,7 @@ static void fill_all(struct story *story)
     story_add_link(story);
     command_circuit_encode(&story->entry, 2000, &circuit);
     assert_int_equal(story_tell(story).code, 0);
-    fixture_commit(&story->fixture);
+    story_add_hint(story);
     view_end(story->view);
     story->view = NULL;
     store_close(story->fixture.store);
@@ -331,7 +331,9 @@ static void test_deleting_a_damaged_record_never_stops_apply(void **state)
 static void check_backups(struct story *story)
 {
     uint64_t unreadable;
-    assert_false(store_damage(story->fixture.store, NULL));
+    struct error found;
+    if (store_damage(story->fixture.store, &found)) /* A start reads the newest keys. */
+        assert_non_null(strstr(found.text, "database idem_"));
     assert_int_equal(try_copy(story, true, &unreadable), ERR_CORRUPT);
     assert_true(store_damage(story->fixture.store, NULL));
     store_set_last_copy(story->fixture.store, true);

@@ -10,20 +10,11 @@
 enum { HISTORIES = 2, STEPS = 300 };
 
 /* The other records tell all that these hold. */
-static const enum database derived[] = {DATABASE_LOG,
-                                        DATABASE_TOPIC_NAME,
-                                        DATABASE_TOPIC_PUBLISHER,
-                                        DATABASE_TARGET,
-                                        DATABASE_RETRY_DUE,
-                                        DATABASE_DELIVERY_STATE,
-                                        DATABASE_IDEMPOTENCY_TIME,
-                                        DATABASE_BLOCKED,
-                                        DATABASE_KEY_INDEX,
-                                        DATABASE_BLOCKED_FIRST,
-                                        DATABASE_SCHEDULE,
-                                        DATABASE_SCHEDULED_ID,
-                                        DATABASE_RELEASED,
-                                        DATABASE_GONE};
+static const enum database derived[] = {
+    DATABASE_LOG,           DATABASE_TOPIC_NAME,     DATABASE_TOPIC_PUBLISHER, DATABASE_TARGET,
+    DATABASE_RETRY_DUE,     DATABASE_DELIVERY_STATE, DATABASE_BLOCKED,         DATABASE_KEY_INDEX,
+    DATABASE_BLOCKED_FIRST, DATABASE_SCHEDULE,       DATABASE_SCHEDULED_ID,    DATABASE_RELEASED,
+    DATABASE_GONE};
 
 static struct view *look(struct fixture *fixture)
 {
@@ -138,8 +129,9 @@ static void repair_each_index(struct trial *trial)
         if (!harm(trial, derived[i], FIXTURE_ONE_BYTE))
             continue;
         assert_int_equal(repair(&trial->first).deleted, 1);
-        /* These runs come back in other pieces. */
-        if (derived[i] == DATABASE_LOG || derived[i] == DATABASE_GONE)
+        /* These runs come back in other pieces, and `kidx` with all messages that have a key. */
+        if (derived[i] == DATABASE_LOG || derived[i] == DATABASE_GONE ||
+            derived[i] == DATABASE_KEY_INDEX)
             expect_as_modelled(trial, derived[i]);
         else
             expect_hash(&trial->first, hash, derived[i]);
