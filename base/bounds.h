@@ -83,15 +83,23 @@ enum {
      * waits (BOUND_PROPOSAL_BYTES, BOUND_APPLY_BYTES) and a commit are still to be stored, and a
      * store that has no room for them ends the node. No segment is allocated that would take it. */
     BOUND_DISK_ROOM_BYTES = 128 * 1024 * 1024,
-    /* The store commits when this much was applied since the last commit ... */
-    BOUND_COMMIT_BYTES = 16 * 1024 * 1024,
-    /* ... or this much time has passed; nothing acknowledged depends on it: the log is the
-     * durability. */
-    BOUND_COMMIT_MS = 50,
-    /* A commit writes a page or more for each topic that got messages, however few. So it waits
+    /* The store commits after this time at the latest. Nothing acknowledged depends on it: the log
+     * is durable, and a start applies it again. */
+    BOUND_COMMIT_MS = 5000,
+    /* It commits at the end of a round after this much was applied, or apply has taken this long.
+     * Both limit the dirty pages in memory, the wait of a read, and the work of a start. */
+    BOUND_COMMIT_BYTES = 4 * 1024 * 1024,
+    BOUND_COMMIT_WORK_US = 40 * 1000,
+    BOUND_COMMIT_BYTES_MAX = 16 * 1024 * 1024, /* At once. */
+    BOUND_ROUND_MS = 50,
+    /* A commit writes a page or more for each topic that got messages, however few. So a round lasts
      * this long for each of them, if that is longer, but no longer than the second limit. */
-    BOUND_COMMIT_TOPIC_MS = 5,
-    BOUND_COMMIT_MS_MAX = 750,
+    BOUND_ROUND_TOPIC_MS = 5,
+    BOUND_ROUND_MS_MAX = 750,
+    /* A local read may miss what was applied this recently. For anything older it waits, but not
+     * for ever: metrics must be served while the disk hangs. */
+    BOUND_LOCAL_READ_AGE_MS = 100,
+    BOUND_LOCAL_READ_WAIT_MS = 500,
     /* Written in memory while a commit is under way; beyond it apply waits for the end of the
      * commit. */
     BOUND_DEFERRED_BYTES = 8 * 1024 * 1024,

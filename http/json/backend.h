@@ -346,7 +346,7 @@ struct backend_status {
     uint32_t level; /* storage/model/feature_level.h */
     bool level_held;
     uint64_t applied_index;
-    struct state_hash state_hash; /* The store had this hash at its last commit. */
+    struct state_hash state_hash; /* Of the store, some milliseconds ago. */
     bool leader;
     struct backend_member members[BACKEND_MEMBERS_MAX];
     uint32_t member_count;

@@ -177,9 +177,11 @@ void service_read_submit(struct service_read *read, enum backend_consistency con
     read->consistency = consistency;
     bool leads = cluster_lease_until_ms(service->parts.cluster) > clock_ms() &&
                  proposer_check(service->parts.proposer, 0) != ERR_NOT_LEADER;
-    if (consistency == BACKEND_LOCAL)
-        read->job.waiter.index = 0;
-    if (consistency == BACKEND_LOCAL || leads) {
+    if (consistency == BACKEND_LOCAL) {
+        reads_submit_local(read->pool, &read->job);
+        return;
+    }
+    if (leads) {
         reads_submit(read->pool, &read->job);
         return;
     }

@@ -1,12 +1,18 @@
 #include "reads.h"
 
+#include "base/bounds.h"
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/turn.h"
 
 #include <stdlib.h>
 
+enum { HELD_POLL_MS = 2 };
+
 struct reads {
+    struct writer *writer;
+    struct queue_items held; /* Local reads that wait for a commit, in order. */
+    uv_timer_t timer;
     struct readers *readers;
     uv_async_t async;
     struct queue_items done; /* Finished jobs, in order. */
@@ -51,6 +57,10 @@ struct reads *reads_new(uv_loop_t *loop, struct store *store, struct writer *wri
 {
     struct reads *reads = memory_new_zeroed(1, sizeof *reads);
     STAILQ_INIT(&reads->done);
+    STAILQ_INIT(&reads->held);
+    reads->writer = writer;
+    uv_timer_init(loop, &reads->timer);
+    reads->timer.data = reads;
     uv_async_init(loop, &reads->async, on_async);
     reads->async.data = reads;
     reads->readers = readers_start(store, writer, threads, niceness, wake, reads);
@@ -68,6 +78,29 @@ void reads_submit(struct reads *reads, struct read_job *job)
     reads_return(reads, job);
 }
 
+static void submit_held(uv_timer_t *timer)
+{
+    struct reads *reads = timer->data;
+    while (!STAILQ_EMPTY(&reads->held)) {
+        struct read_job *job = container_of(STAILQ_FIRST(&reads->held), struct read_job, link);
+        if (!writer_refresh(reads->writer, job->asked_ms) &&
+            clock_ms() < job->asked_ms + BOUND_LOCAL_READ_WAIT_MS) {
+            uv_timer_start(timer, submit_held, HELD_POLL_MS, 0);
+            return;
+        }
+        queue_items_pop(&reads->held);
+        reads_submit(reads, job);
+    }
+}
+
+void reads_submit_local(struct reads *reads, struct read_job *job)
+{
+    job->waiter.index = 0;
+    job->asked_ms = clock_ms();
+    STAILQ_INSERT_TAIL(&reads->held, &job->link, next);
+    submit_held(&reads->timer);
+}
+
 void reads_return(struct reads *reads, struct read_job *job)
 {
     STAILQ_INSERT_TAIL(&reads->done, &job->link, next);
@@ -77,6 +110,9 @@ void reads_return(struct reads *reads, struct read_job *job)
 void reads_stop(struct reads *reads)
 {
     struct read_job *job;
+    struct queue_item *held;
+    while ((held = queue_items_pop(&reads->held)) != NULL)
+        reads_submit(reads, container_of(held, struct read_job, link));
     readers_stop(reads->readers);
     while ((job = take_next(reads)) != NULL)
         job->done(job);
@@ -92,9 +128,15 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct reads *reads = handle->data;
+    uv_close((uv_handle_t *)&reads->async, on_closed);
+}
+
 void reads_close(struct reads *reads, void (*closed)(void *context), void *context)
 {
     reads->closed = closed;
     reads->closed_context = context;
-    uv_close((uv_handle_t *)&reads->async, on_closed);
+    uv_close((uv_handle_t *)&reads->timer, on_timer_closed);
 }

@@ -20,6 +20,9 @@ struct reads *reads_new(uv_loop_t *loop, struct store *store, struct writer *wri
  * ERR_BUSY, and run() is not called. */
 void reads_submit(struct reads *reads, struct read_job *job);
 
+/* The same for a view that may be a little old, or of any age if the store does not commit. */
+void reads_submit_local(struct reads *reads, struct read_job *job);
+
 /* Calls done() later without running the job; job->code stays as set. */
 void reads_return(struct reads *reads, struct read_job *job);
 

@@ -116,6 +116,11 @@ static int run_sweep(struct sweep *sweep, struct error *error)
     return rc;
 }
 
+bool store_sweep_lags(const struct store *store)
+{
+    return ENTRIES_EACH * store->settlements.undone >= SWEEP_ENTRIES_MAX;
+}
+
 int settlements_sweep(struct store *store, struct error *error)
 {
     uint64_t owed = ENTRIES_EACH * store->settlements.undone;

@@ -108,6 +108,8 @@ uint64_t store_durable_index(const struct store *store);   /* Any thread. */
 uint64_t store_pending_bytes(const struct store *store);
 /* Returns about how many topics those entries have added messages to. */
 uint64_t store_pending_topics(const struct store *store);
+/* Returns whether the removal of outdated settlements has work for a whole commit. */
+bool store_sweep_lags(const struct store *store);
 
 /* The hash is known unless outcomes or requests with a key were applied during a commit that has
  * not been ended yet. Thread: the writer. */

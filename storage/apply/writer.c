@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/statvfs.h>
 
@@ -23,17 +24,18 @@ struct writer {
     struct queue arrivals; /* New waiters. */
     /* Waiters for a commit; only the thread uses it. */
     struct queue_items waiting;
-    /* First change since the last commit began; 0: none. */
-    uint64_t changed_ms;
+    uint64_t changed_ms;        /* First change since the last round; 0: none. */
+    uint64_t uncommitted_ms;    /* First change since the last commit began; 0: none. */
+    uint64_t work_us;           /* Time in apply since then. */
+    _Atomic uint64_t hidden_ms; /* First change that a new view lacks; 0: none. */
+    atomic_bool refresh_wanted;
     bool committing;
     uint64_t commit_began_us;
-    /* The figures of the commit under way. */
-    struct writer_statistics committed;
-    atomic_bool commit_planned; /* The thread will check the queue itself. */
-    size_t gathered_bytes;      /* Only the producer uses it. */
-    uint64_t committed_ms;      /* End of the last commit. */
-    uint64_t measured_ms;       /* Last measurement of free space. */
-    pthread_mutex_t mutex;      /* Guards the members below. */
+    atomic_bool round_planned; /* The thread will check the queue itself. */
+    size_t gathered_bytes;     /* Only the producer uses it. */
+    uint64_t committed_ms;     /* End of the last commit. */
+    uint64_t measured_ms;      /* Last measurement of free space. */
+    pthread_mutex_t mutex;     /* Guards the members below. */
     bool stopped;
     struct error failure;
     struct writer_statistics statistics;
@@ -118,18 +120,30 @@ static int commit_failed(struct writer *writer, int rc, struct error *error)
     return rc;
 }
 
+/* No commit may be under way, or the hash might not be known. */
+static void end_round(struct writer *writer)
+{
+    uint64_t backlog = store_backlog(writer->store);
+    pthread_mutex_lock(&writer->mutex);
+    writer->statistics.state_hash = store_state_hash(writer->store);
+    writer->statistics.marks = store_marks(writer->store);
+    writer->statistics.backlog = backlog;
+    pthread_mutex_unlock(&writer->mutex);
+    writer->changed_ms = 0;
+    atomic_store(&writer->round_planned, false);
+}
+
 /* Begins a commit. Entries are still applied while it runs. */
 static int begin_commit(struct writer *writer)
 {
     struct error error = {0};
-    writer->committed.state_hash = store_state_hash(writer->store);
-    writer->committed.marks = store_marks(writer->store);
-    writer->committed.backlog = store_backlog(writer->store);
+    end_round(writer);
     writer->commit_began_us = clock_us();
     int rc = store_commit_begin(writer->store, &error);
     if (rc != 0)
         return commit_failed(writer, rc, &error);
-    writer->changed_ms = 0;
+    writer->uncommitted_ms = 0;
+    writer->work_us = 0;
     writer->committing = true;
     return 0;
 }
@@ -143,56 +157,57 @@ static int end_commit(struct writer *writer)
     pthread_mutex_lock(&writer->mutex);
     writer->statistics.commits++;
     writer->statistics.commit_us += clock_us() - writer->commit_began_us;
-    writer->statistics.state_hash = writer->committed.state_hash;
-    writer->statistics.marks = writer->committed.marks;
-    writer->statistics.backlog = writer->committed.backlog;
     pthread_mutex_unlock(&writer->mutex);
     writer->committing = false;
-    if (writer->changed_ms == 0)
-        atomic_store(&writer->commit_planned, false);
+    atomic_store(&writer->hidden_ms, writer->uncommitted_ms);
+    atomic_store(&writer->refresh_wanted, false);
     writer->committed_ms = clock_ms();
     release_waiters(writer, false);
     writer->wake(writer->context); /* The log may be trimmed now. */
     return 0;
 }
 
-static uint64_t commit_delay_ms(const struct writer *writer)
+/* This and the next return UINT64_MAX if the time is not known yet. */
+static uint64_t round_due_ms(const struct writer *writer)
 {
-    uint64_t ms = store_pending_topics(writer->store) * BOUND_COMMIT_TOPIC_MS;
-    return ms < BOUND_COMMIT_MS       ? BOUND_COMMIT_MS
-           : ms < BOUND_COMMIT_MS_MAX ? ms
-                                      : BOUND_COMMIT_MS_MAX;
+    uint64_t ms = store_pending_topics(writer->store) * BOUND_ROUND_TOPIC_MS;
+    if (writer->changed_ms == 0 || writer->committing)
+        return UINT64_MAX;
+    return writer->changed_ms + MIN(MAX(ms, BOUND_ROUND_MS), BOUND_ROUND_MS_MAX);
 }
 
-/* Returns when to begin the next commit; 0: not yet known. */
 static uint64_t commit_due_ms(const struct writer *writer)
 {
-    if (writer->changed_ms == 0 || writer->committing)
+    uint64_t bytes = store_pending_bytes(writer->store);
+    uint64_t due = writer->uncommitted_ms + BOUND_COMMIT_MS;
+    if (writer->uncommitted_ms == 0 || writer->committing)
+        return UINT64_MAX;
+    if (bytes >= BOUND_COMMIT_BYTES_MAX)
         return 0;
-    if (store_pending_bytes(writer->store) >= BOUND_COMMIT_BYTES)
-        return 1;
-    uint64_t due = writer->changed_ms + commit_delay_ms(writer);
-    if (!STAILQ_EMPTY(&writer->waiting)) {
-        uint64_t early = writer->committed_ms + BOUND_EARLY_COMMIT_MS;
-        due = early < due ? early : due;
-    }
+    if (!STAILQ_EMPTY(&writer->waiting) || atomic_load(&writer->refresh_wanted))
+        return writer->committed_ms + BOUND_EARLY_COMMIT_MS;
+    if (bytes >= BOUND_COMMIT_BYTES || writer->work_us >= BOUND_COMMIT_WORK_US ||
+        store_sweep_lags(writer->store))
+        return MIN(due, round_due_ms(writer));
     return due;
 }
 
 static int commit_when_due(struct writer *writer)
 {
-    int rc = 0;
-    if (writer->committing && store_commit_ended(writer->store))
-        rc = end_commit(writer);
-    uint64_t due = commit_due_ms(writer);
-    return rc == 0 && due != 0 && clock_ms() >= due ? begin_commit(writer) : rc;
+    int rc = writer->committing && store_commit_ended(writer->store) ? end_commit(writer) : 0;
+    uint64_t now_ms = clock_ms();
+    if (rc == 0 && now_ms >= commit_due_ms(writer))
+        return begin_commit(writer);
+    if (rc == 0 && now_ms >= round_due_ms(writer))
+        end_round(writer);
+    return rc;
 }
 
 /* Commits everything and waits for it. */
 static int commit_all(struct writer *writer)
 {
     int rc = writer->committing ? end_commit(writer) : 0;
-    if (rc == 0 && writer->changed_ms != 0)
+    if (rc == 0 && writer->uncommitted_ms != 0)
         rc = begin_commit(writer);
     return rc == 0 && writer->committing ? end_commit(writer) : rc;
 }
@@ -200,7 +215,7 @@ static int commit_all(struct writer *writer)
 /* Syncs the last commit of an idle period, which no later commit makes durable. */
 static int sync_when_idle(struct writer *writer)
 {
-    if (writer->changed_ms != 0 || writer->committing ||
+    if (writer->uncommitted_ms != 0 || writer->committing ||
         clock_ms() < writer->committed_ms + SYNC_AFTER_MS)
         return 0;
     struct error error = {0};
@@ -213,6 +228,7 @@ static int sync_when_idle(struct writer *writer)
 static int apply_one(struct writer *writer, struct writer_item *item)
 {
     struct error error = {0};
+    uint64_t began_us = clock_us();
     int rc = store_apply(writer->store, item->index, item->entry, &item->arena, &item->results,
                          &item->count, &error);
     if (rc != 0) {
@@ -222,7 +238,14 @@ static int apply_one(struct writer *writer, struct writer_item *item)
     }
     if (writer->changed_ms == 0)
         writer->changed_ms = clock_ms();
-    atomic_store(&writer->commit_planned, true);
+    if (writer->uncommitted_ms == 0)
+        writer->uncommitted_ms = writer->changed_ms;
+    if (atomic_load(&writer->hidden_ms) == 0)
+        atomic_store(&writer->hidden_ms, writer->changed_ms);
+    /* Otherwise it may have waited for the disk. */
+    if (!writer->committing)
+        writer->work_us += clock_us() - began_us;
+    atomic_store(&writer->round_planned, true);
     return 0;
 }
 
@@ -260,16 +283,12 @@ static bool wait_for_work(struct writer *writer)
 {
     release_waiters(writer, false);
     uint64_t now_ms = clock_ms();
-    uint64_t due = commit_due_ms(writer);
-    uint64_t wait_ms = SPACE_INTERVAL_MS;
-    if (due != 0)
-        wait_ms = due > now_ms ? due - now_ms : 0;
-    /* Entries that nobody awaits do not wake this thread while a commit is planned. */
-    if (due != 0 && wait_ms > BOUND_COMMIT_MS)
-        wait_ms = BOUND_COMMIT_MS;
-    if (wait_ms == 0)
+    uint64_t due = MIN(commit_due_ms(writer), round_due_ms(writer));
+    /* Entries that nobody awaits do not wake this thread while a round is planned. */
+    uint64_t most_ms = writer->changed_ms != 0 ? BOUND_ROUND_MS : SPACE_INTERVAL_MS;
+    if (due <= now_ms)
         return true;
-    return queue_wait(&writer->todo, clock_wait_ns() + wait_ms * 1000000u);
+    return queue_wait(&writer->todo, clock_wait_ns() + MIN(due - now_ms, most_ms) * 1000000u);
 }
 
 /* Called on the thread of the commits. */
@@ -330,7 +349,7 @@ struct writer *writer_start(struct store *store, const char *directory, void (*w
     return writer;
 }
 
-/* The thread clears commit_planned before it checks the queue for the last time, so that it misses
+/* The thread clears round_planned before it checks the queue for the last time, so that it misses
  * no item. */
 void writer_push(struct writer *writer, struct writer_item *item, bool awaited)
 {
@@ -340,7 +359,7 @@ void writer_push(struct writer *writer, struct writer_item *item, bool awaited)
     writer->gathered_bytes += item->entry.length;
     queue_push_quietly(&writer->todo, &item->link);
     if (!awaited && writer->gathered_bytes < BOUND_GATHERED_BYTES &&
-        atomic_load(&writer->commit_planned))
+        atomic_load(&writer->round_planned))
         return;
     writer->gathered_bytes = 0;
     writer_hurry(writer);
@@ -368,6 +387,17 @@ void writer_wait(struct writer *writer, struct writer_waiter *waiter)
     pthread_mutex_unlock(&writer->mutex);
     if (waiter != NULL)
         waiter->ready(waiter);
+}
+
+/* Asks for the commit at half the age, so that one who keeps reading need not wait for it. */
+bool writer_refresh(struct writer *writer, uint64_t asked_ms)
+{
+    uint64_t hidden_ms = atomic_load(&writer->hidden_ms);
+    if (hidden_ms == 0 || asked_ms < hidden_ms + BOUND_LOCAL_READ_AGE_MS / 2)
+        return true;
+    if (!atomic_exchange(&writer->refresh_wanted, true))
+        writer_hurry(writer);
+    return asked_ms < hidden_ms + BOUND_LOCAL_READ_AGE_MS;
 }
 
 int writer_failure(struct writer *writer, struct error *error)

@@ -2,9 +2,11 @@
  *
  *     writer_push() --> apply to the open transaction --> writer_take_done()
  *                              |
- *                        commit with sync on another thread, every
- *                        BOUND_COMMIT_MS or BOUND_COMMIT_BYTES, sooner when a
- *                        reader waits, later when many topics got messages
+ *                        commit with sync on another thread
+ *
+ * A commit writes a dozen pages however little has changed. So it comes when a reader waits, when
+ * much has gathered, or else after BOUND_COMMIT_MS. What has gathered is judged at the end of a
+ * *round*, BOUND_ROUND_MS after a change, which also updates the statistics.
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for
@@ -45,7 +47,7 @@ struct writer_waiter {
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
-/* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the next commit
+/* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the round
  * together with later ones, so that an idle node does not wake a thread for each entry. One
  * producer. */
 void writer_push(struct writer *writer, struct writer_item *item, bool awaited);
@@ -59,6 +61,10 @@ void writer_take_done(struct writer *writer, struct queue_items *to);
  * reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
+/* Returns whether a new view has all that was applied BOUND_LOCAL_READ_AGE_MS before `asked_ms`. If
+ * not, a commit follows. Any thread. */
+bool writer_refresh(struct writer *writer, uint64_t asked_ms);
+
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
 int writer_failure(struct writer *writer, struct error *error);
 
@@ -71,8 +77,8 @@ struct writer_statistics {
     uint64_t disk_free_bytes;
     uint64_t disk_total_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
-    struct state_hash state_hash; /* At the last commit. */
-    struct state_marks marks;     /* At the last commit. */
+    struct state_hash state_hash; /* At the last round. */
+    struct state_marks marks;     /* At the last round. */
 };
 /* Any thread. */
 struct writer_statistics writer_statistics(struct writer *writer);

@@ -15,6 +15,7 @@ struct read_job {
     struct writer_waiter waiter; /* .index: the view must cover it. */
     struct queue_item link;
     struct readers *readers;
+    uint64_t asked_ms; /* For one who holds the job back. */
     /* Called on a pool thread. Puts its results into arena. Returns 0 or ERR_*. */
     int (*run)(struct read_job *job, struct view *view, struct error *error);
     /* For the caller of readers_take_done(), to call on the loop. */

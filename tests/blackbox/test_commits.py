@@ -1,0 +1,50 @@
+"""The store commits seldom, and nobody can tell."""
+
+import time
+
+from test_feature_level import wait_level
+from test_idempotency import assert_replays, body_of, send
+from test_rules import metric
+
+COMMITS = "postoffice_store_commits_total"
+
+
+def test_lone_messages_share_commits(node, receiver):
+    node.topic()
+    node.publisher(receiver.url)
+    before = metric(node, COMMITS)
+    for number in range(30):
+        assert send(node, f"key-{number}", body_of("orders", number)).status == 201
+        receiver.wait_requests(number + 1)
+        time.sleep(0.07)
+    assert metric(node, COMMITS) - before < 20
+
+
+def test_a_local_read_does_not_wait_for_the_planned_commit(cluster):
+    leader, follower = cluster.wait_leader(), cluster.followers()[0]
+    leader.topic()
+    found = 0
+    for number in range(6):
+        identity = leader.publish(number)["id"]
+        cluster.wait_agreement()
+        time.sleep(0.15)
+        found += follower.get(f"/api/messages/{identity}?consistency=local").status == 200
+    assert found >= 4  # While the disk stalls, such a read takes what there is.
+
+
+def test_many_keys_are_known_after_a_kill(node):
+    """More keys than may wait in memory, so some are found through their buckets."""
+    wait_level(node)
+    node.topic()
+    line = '{"topic":"orders","payload":1,"idempotency_key":"%d"}\n'
+    batches = ["".join(line % (1000 * i + n) for n in range(1000)) for i in range(40)]
+    answers = []
+    for _ in range(2):
+        for batch in batches:
+            answer = node.post("/api/messages/batch", batch, {"content-type": "application/x-ndjson"})
+            assert answer.status == 200, answer
+        assert node.get("/api/topics/orders").json()["data"]["messages"] == 40_000 + len(answers)
+        answers.append(send(node, "uncommitted", body_of("orders", 2)))
+        node.kill()
+        node.start()
+    assert_replays(*answers)
