@@ -116,18 +116,18 @@ static const struct page_header *page_of(const struct page_map *map, const void 
     return (const void *)((const uint8_t *)data - (offset & (map->page_bytes - 1)));
 }
 
-bool page_map_is_in_place(const struct page_map *map, const void *data)
+bool page_map_is_in_place(const struct page_map *map, const void *key)
 {
     uint64_t number;
-    const struct page_header *page = page_of(map, data, &number);
-    /* Only in an overflow page does a value follow the header. */
-    return page == NULL || data == page + 1 || (page->number == number && page->flags == PAGE_LEAF);
+    const struct page_header *page = page_of(map, key, &number);
+    return page == NULL || (page->number == number && page->flags == PAGE_LEAF);
 }
 
 bool page_map_can_free(const struct page_map *map, struct slice value)
 {
     uint64_t number;
     const struct page_header *page = page_of(map, value.data, &number);
+    /* Only in an overflow page does a value follow the header. */
     return page == NULL || (const void *)value.data != page + 1 ||
            overflow_is_sound(map, page, number, value.length);
 }

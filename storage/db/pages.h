@@ -22,8 +22,8 @@ struct page_map {
 
 /* Sets `start` from any key that a read transaction has returned. */
 void page_map_locate(struct page_map *map, const void *key);
-/* Returns false if this key or value lies in a leaf that belongs elsewhere in the file. */
-bool page_map_is_in_place(const struct page_map *map, const void *data);
+/* Returns false if this key lies in a leaf that belongs elsewhere in the file. */
+bool page_map_is_in_place(const struct page_map *map, const void *key);
 /* Returns whether LMDB would free the right pages if this value were deleted or replaced. */
 bool page_map_can_free(const struct page_map *map, struct slice value);
 

@@ -106,6 +106,49 @@ static void count_out(struct transaction *transaction, enum database database,
         state_hash_subtract(&transaction->hash, term);
 }
 
+/* ---- Moves of LMDB's cursors, with its codes ---- */
+
+/* Fails at a record that LMDB cannot have put there. */
+static int checked_move(const struct transaction *transaction, MDB_cursor *cursor, MDB_val *key,
+                        MDB_val *value, MDB_cursor_op op)
+{
+    enum { PAGE_BYTES_MAX = 32 * 1024 };
+    int rc = mdb_cursor_get(cursor, key, value, op);
+    if (rc != 0)
+        return rc;
+    bool in_page = value->mv_data == (uint8_t *)key->mv_data + key->mv_size;
+    return key->mv_size == 0 || key->mv_size >= KEY_SIZE_MAX ||
+                   (in_page && value->mv_size > PAGE_BYTES_MAX) ||
+                   !page_map_is_in_place(transaction->map, key->mv_data)
+               ? MDB_CORRUPTED
+               : 0;
+}
+
+/* Moves to the last record at or before the key. A bad page may hide the key, and the search then
+ * ends beside that page, so the records on both sides are checked. */
+static int search(const struct transaction *transaction, MDB_cursor *cursor, struct slice key,
+                  MDB_val *ret_key, MDB_val *ret_value)
+{
+    *ret_key = val_of(key);
+    int rc = checked_move(transaction, cursor, ret_key, ret_value, MDB_SET_RANGE);
+    if (rc == 0 ? slice_equal(slice_of_val(*ret_key), key) : rc != MDB_NOTFOUND)
+        return rc;
+    return checked_move(transaction, cursor, ret_key, ret_value, rc == 0 ? MDB_PREV : MDB_LAST);
+}
+
+static int checked_get(const struct transaction *transaction, enum database database,
+                       struct slice key, MDB_val *ret_value)
+{
+    MDB_cursor *cursor;
+    MDB_val found;
+    int rc = mdb_cursor_open(transaction->txn, transaction->databases[database], &cursor);
+    if (rc != 0)
+        return rc;
+    rc = search(transaction, cursor, key, &found, ret_value);
+    mdb_cursor_close(cursor);
+    return rc == 0 && !slice_equal(slice_of_val(found), key) ? MDB_NOTFOUND : rc;
+}
+
 /* ---- Single records ---- */
 
 /* Waits for the previous commit, if it is still under way. */
@@ -117,15 +160,12 @@ static int open_for_reads(struct transaction *transaction, struct error *error)
 static int find(struct transaction *transaction, enum database database, struct slice key,
                 MDB_val *ret_value, struct error *error)
 {
-    MDB_val found = val_of(key);
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
-    rc = mdb_get(transaction->txn, transaction->databases[database], &found, ret_value);
+    rc = checked_get(transaction, database, key, ret_value);
     if (rc == MDB_NOTFOUND)
         return ERR_NOT_FOUND;
-    if (rc == 0 && !page_map_is_in_place(transaction->map, ret_value->mv_data))
-        rc = MDB_CORRUPTED;
     return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
@@ -141,11 +181,8 @@ static int check_removal(struct transaction *transaction, enum database database
 static int check_replacement(struct transaction *transaction, enum database database,
                              struct slice key, struct error *error)
 {
-    MDB_val at = val_of(key);
-    MDB_val value;
-    int rc = mdb_get(transaction->txn, transaction->databases[database], &at, &value);
-    if (rc == 0 && !page_map_is_in_place(transaction->map, value.mv_data))
-        rc = MDB_CORRUPTED;
+    MDB_val value = {0};
+    int rc = checked_get(transaction, database, key, &value);
     if (rc == 0)
         return check_removal(transaction, database, key, slice_of_val(value), error);
     return rc == MDB_NOTFOUND ? 0 : lmdb_error(transaction, error, rc, database, key);
@@ -436,23 +473,12 @@ int cursor_check(const struct cursor *cursor, struct error *error)
     return cursor->damaged ? checksum_error(error, cursor->database, cursor->key) : 0;
 }
 
-static bool is_in_page(MDB_val key, MDB_val value)
-{
-    return value.mv_data == (uint8_t *)key.mv_data + key.mv_size;
-}
-
 /* Verifies the record at which LMDB's cursor has arrived. */
 static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, struct error *error)
 {
-    enum { PAGE_BYTES_MAX = 32 * 1024 };
     cursor->damaged = false;
     if (rc == MDB_NOTFOUND)
         return ERR_END;
-    /* Callers copy the keys of damaged records, too. */
-    if (rc == 0 && (key.mv_size >= KEY_SIZE_MAX ||
-                    (is_in_page(key, value) && value.mv_size > PAGE_BYTES_MAX) ||
-                    !page_map_is_in_place(cursor->transaction->map, key.mv_data)))
-        rc = MDB_CORRUPTED;
     if (rc != 0)
         return lmdb_error(cursor->transaction, error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
@@ -465,29 +491,29 @@ static int move(struct cursor *cursor, MDB_cursor_op op, struct error *error)
 {
     MDB_val key = {0};
     MDB_val value = {0};
-    int rc = mdb_cursor_get(cursor->cursor, &key, &value, op);
+    int rc = checked_move(cursor->transaction, cursor->cursor, &key, &value, op);
     return settle(cursor, rc, key, value, error);
 }
 
 int cursor_seek(struct cursor *cursor, struct slice key, struct error *error)
 {
-    MDB_val at = val_of(key);
+    MDB_val at = {0};
     MDB_val value = {0};
-    int rc =
-        mdb_cursor_get(cursor->cursor, &at, &value, key.length == 0 ? MDB_FIRST : MDB_SET_RANGE);
+    int rc = key.length == 0 ? MDB_NOTFOUND
+                             : search(cursor->transaction, cursor->cursor, key, &at, &value);
+    if (rc == MDB_NOTFOUND)
+        return move(cursor, MDB_FIRST, error);
+    if (rc == 0 && !slice_equal(slice_of_val(at), key))
+        return move(cursor, MDB_NEXT, error);
     return settle(cursor, rc, at, value, error);
 }
 
 int cursor_seek_back(struct cursor *cursor, struct slice key, struct error *error)
 {
-    MDB_val at = val_of(key);
+    MDB_val at = {0};
     MDB_val value = {0};
-    int rc = mdb_cursor_get(cursor->cursor, &at, &value, MDB_SET_RANGE);
-    if (rc == 0 && slice_equal(slice_of_val(at), key))
-        return settle(cursor, rc, at, value, error);
-    if (rc != 0 && rc != MDB_NOTFOUND)
-        return lmdb_error(cursor->transaction, error, rc, cursor->database, key);
-    return move(cursor, rc == 0 ? MDB_PREV : MDB_LAST, error);
+    int rc = search(cursor->transaction, cursor->cursor, key, &at, &value);
+    return settle(cursor, rc, at, value, error);
 }
 
 int cursor_open_at(struct transaction *transaction, enum database database, struct slice key,
