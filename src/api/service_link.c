@@ -56,7 +56,7 @@ static void propose(struct service *service, uint64_t ticket, uint32_t topic_id,
     if (book->count >= MANY_LINKS)
         proposer_let_wait(proposer);
     else if (proposer_can_grant_early(proposer, &proposed))
-        leadership_grant_early(service->parts.leadership, &proposed);
+        leadership_grant_early(service->parts.leadership, &proposed, clock_wall_ms());
 }
 
 /* Returns whether the site's topic cannot be told from this one. All its lines would be skipped, as

@@ -89,7 +89,7 @@ static void propose(struct service *service, uint32_t topic_id,
     proposer_end(service->parts.proposer, done, context, token);
     struct command command;
     if (proposer_can_grant_early(service->parts.proposer, &command))
-        leadership_grant_early(service->parts.leadership, &command);
+        leadership_grant_early(service->parts.leadership, &command, now_ms);
 }
 
 /* Translates a command's result, and counts it. */

@@ -88,7 +88,7 @@ static void propose(struct leadership *leadership, struct encoder *command, uint
 
 void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms)
 {
-    if (leadership->restrictions.clock_wrong ||
+    if (!leadership_trusts_clock(leadership, now_ms) ||
         (leadership->phase == PHASE_RUNNING &&
          !scheduler_would_overtake(leadership->scheduler, topic_id, now_ms)) ||
         catalog_identity(leadership->catalog)->level < FEATURE_LEVEL_DUE_FIRST)

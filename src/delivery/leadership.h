@@ -46,9 +46,11 @@ enum failure_event leadership_report(struct leadership *leadership,
 
 /* A command with messages was proposed, and no other command in flight allots ids. Proposes the
  * messages' grants right behind it, as far as possible. */
-void leadership_grant_early(struct leadership *leadership, const struct command *command);
+void leadership_grant_early(struct leadership *leadership, const struct command *command,
+                            uint64_t now_ms);
 /* Takes an applied command, after the catalog has applied it. */
-void leadership_apply(struct leadership *leadership, const struct applied *applied);
+void leadership_apply(struct leadership *leadership, const struct applied *applied,
+                      uint64_t now_ms);
 
 /* Lets pipelines act. Call it once a turn of the loop. */
 void leadership_run(struct leadership *leadership, uint64_t now_ms);

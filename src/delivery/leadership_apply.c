@@ -1,12 +1,13 @@
 /* Passes commands to the scheduler: new messages as early as they are proposed if their ids are
- * certain, everything else when it is applied. The current time is that of the command, which this
- * node proposed; the log's clock may be ahead of it. */
+ * certain, everything else when it is applied. A command's time is never taken for the current
+ * one: while the log's clock is held, it would look like a clock that was set back. */
 #include "leadership_internal.h"
 
 #include "base/bounds.h"
 
 /* Stops at a scheduled message: only applying it shows whether it gets a position at once. */
-void leadership_grant_early(struct leadership *leadership, const struct command *command)
+void leadership_grant_early(struct leadership *leadership, const struct command *command,
+                            uint64_t now_ms)
 {
     struct message messages[BOUND_EARLY_GRANT_MESSAGES];
     struct slice records;
@@ -24,7 +25,7 @@ void leadership_grant_early(struct leadership *leadership, const struct command 
         certain++;
     }
     if (certain > 0)
-        scheduler_grant_early(leadership->scheduler, messages, certain, command->time_ms);
+        scheduler_grant_early(leadership->scheduler, messages, certain, now_ms);
 }
 
 /* A message's position is its id, unless it is scheduled for later: then it has no position yet. */
@@ -41,7 +42,8 @@ static void apply_messages(struct leadership *leadership, const struct applied *
 
 /* While pages are read, new and deleted publishers are left to finish_loading() and add_pipeline(),
  * which look at the catalog. */
-static void apply_publisher(struct leadership *leadership, const struct applied *applied)
+static void apply_publisher(struct leadership *leadership, const struct applied *applied,
+                            uint64_t now_ms)
 {
     const struct catalog *catalog = leadership->catalog;
     uint32_t id;
@@ -56,13 +58,13 @@ static void apply_publisher(struct leadership *leadership, const struct applied 
         break;
     case COMMAND_PUBLISHER_PAUSE:
         scheduler_pause(leadership->scheduler, applied->pause.publisher_id, applied->pause.paused,
-                        applied->time_ms);
+                        now_ms);
         break;
     case COMMAND_PUBLISHER_UPDATE:
         /* The catalog has the options as stored. */
         id = applied->publisher_update.publisher_id;
         scheduler_update(leadership->scheduler, id,
-                         &catalog_publisher(catalog, id)->publisher.options, applied->time_ms);
+                         &catalog_publisher(catalog, id)->publisher.options, now_ms);
         break;
     default:
         break;
@@ -92,7 +94,8 @@ static uint32_t changed_publisher(const struct applied *applied)
     }
 }
 
-static void apply_decision(struct leadership *leadership, const struct applied *applied)
+static void apply_decision(struct leadership *leadership, const struct applied *applied,
+                           uint64_t now_ms)
 {
     const struct command_result *result = applied->result;
     uint32_t publisher_id = changed_publisher(applied);
@@ -104,35 +107,36 @@ static void apply_decision(struct leadership *leadership, const struct applied *
         scheduler_released(leadership->scheduler, result->topic_id,
                            result->position + result->count - 1);
     if (leadership->phase == PHASE_LOADING)
-        leadership->decided_ms = applied->time_ms;
+        leadership->decided_ms = now_ms;
     if (publisher_id != 0)
-        scheduler_decided(leadership->scheduler, publisher_id, applied->time_ms);
+        scheduler_decided(leadership->scheduler, publisher_id, now_ms);
     else
-        scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
+        scheduler_decided_topic(leadership->scheduler, result->topic_id, now_ms);
 }
 
-static void apply_erasure(struct leadership *leadership, const struct applied *applied)
+static void apply_erasure(struct leadership *leadership, const struct applied *applied,
+                          uint64_t now_ms)
 {
     if (applied->erase.kind != RECORDS_MESSAGES)
         return;
     if (leadership->phase == PHASE_LOADING)
-        leadership->decided_ms = applied->time_ms;
-    scheduler_erased(leadership->scheduler, &applied->erase, applied->time_ms);
+        leadership->decided_ms = now_ms;
+    scheduler_erased(leadership->scheduler, &applied->erase, now_ms);
 }
 
-void leadership_apply(struct leadership *leadership, const struct applied *applied)
+void leadership_apply(struct leadership *leadership, const struct applied *applied, uint64_t now_ms)
 {
     const struct command_result *result = applied->result;
     if (leadership->scheduler == NULL)
         return;
     if (result->dropped > 0 || result->unparked) {
         if (leadership->phase == PHASE_LOADING)
-            leadership->decided_ms = applied->time_ms;
-        scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
+            leadership->decided_ms = now_ms;
+        scheduler_decided_topic(leadership->scheduler, result->topic_id, now_ms);
     }
     if (applied->type == COMMAND_RELEASE &&
         (result->code == ERR_BUSY || result->count == RELEASE_ALL_MAX))
-        scheduler_overdue(leadership->scheduler, (uint32_t)result->id, applied->time_ms);
+        scheduler_overdue(leadership->scheduler, (uint32_t)result->id, now_ms);
     if (result->code != 0) {
         if (applied->type == COMMAND_GRANT && result->position != 0)
             scheduler_passed(leadership->scheduler, (uint32_t)result->id, result->position);
@@ -151,7 +155,7 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
                                result->position + result->count - 1);
         break;
     case COMMAND_ERASE:
-        apply_erasure(leadership, applied);
+        apply_erasure(leadership, applied, now_ms);
         break;
     case COMMAND_TOPIC_CREATE:
         add_topic(leadership, (uint32_t)result->id);
@@ -165,10 +169,10 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
     case COMMAND_REPLAY_STEP:
-        apply_decision(leadership, applied);
+        apply_decision(leadership, applied, now_ms);
         break;
     default:
-        apply_publisher(leadership, applied);
+        apply_publisher(leadership, applied, now_ms);
         break;
     }
 }

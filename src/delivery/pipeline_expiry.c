@@ -10,10 +10,11 @@
 enum { SWEEP_MS_MIN = 1000 }; /* Between two looks of a publisher that is held. */
 
 uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
-                   uint32_t replay_id, uint32_t budget_from)
+                   uint32_t replay_id, uint32_t budget_from, uint64_t now_ms)
 {
     uint32_t seconds = pipeline->options.expire_after_seconds;
-    if (seconds == 0 || replay_id != 0 || budget_from > 0 || pipeline->restrictions->clock_wrong)
+    if (seconds == 0 || replay_id != 0 || budget_from > 0 ||
+        !restrictions_trust_clock(pipeline->restrictions, now_ms))
         return UINT64_MAX;
     const struct clock_leaps *leaps = pipeline->restrictions->leaps;
     uint64_t since_ms = message_since_ms(&shared->message);
@@ -22,18 +23,17 @@ uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message 
 }
 
 static uint64_t expiry_of_prefetched(const struct pipeline *pipeline,
-                                     const struct prefetched *message)
+                                     const struct prefetched *message, uint64_t now_ms)
 {
-    return message->shared == NULL
-               ? UINT64_MAX
-               : expiry_of(pipeline, message->shared, message->replay_id, message->budget_from);
+    return message->shared == NULL ? UINT64_MAX
+                                   : expiry_of(pipeline, message->shared, message->replay_id,
+                                               message->budget_from, now_ms);
 }
 
 bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
                     uint64_t now_ms)
 {
-    return expiry_of_prefetched(pipeline, message) <= now_ms &&
-           restrictions_trust_clock(pipeline->restrictions, now_ms);
+    return expiry_of_prefetched(pipeline, message, now_ms) <= now_ms;
 }
 
 struct attempt pipeline_expired_attempt(const struct pipeline *pipeline,
@@ -85,8 +85,8 @@ static uint64_t next_expiry_ms(const struct pipeline *pipeline, uint64_t now_ms)
     const struct prefetch_queue *ahead = &pipeline->feed.ahead;
     const struct prefetch_queue *due = &pipeline->retries.due;
     const uint64_t times_ms[] = {
-        ahead->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(ahead, 0)) : 0,
-        due->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(due, 0)) : 0,
+        ahead->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(ahead, 0), now_ms) : 0,
+        due->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(due, 0), now_ms) : 0,
         pipeline->retries.first_due_ms};
     uint64_t next_ms = now_ms + (uint64_t)pipeline->options.expire_after_seconds * 1000u;
     for (size_t i = 0; i < sizeof times_ms / sizeof *times_ms; i++)

@@ -7,7 +7,7 @@
 
 enum { CHECK_MS = 1000, DIFFERENCE_MS_MAX = 5000 };
 
-static bool measure(struct clock_watch *watch)
+static enum clock_verdict measure(struct clock_watch *watch)
 {
     struct cluster_member members[PEERS_MAX];
     uint32_t voters[PEERS_MAX], count = 0;
@@ -15,19 +15,23 @@ static bool measure(struct clock_watch *watch)
     for (unsigned i = 0; i < all; i++)
         if (members[i].voter)
             voters[count++] = members[i].node_id;
-    return peers_clock_ahead(gateway_peers(watch->gateway), voters, count, watch->node_id,
-                             clock_ms(), &watch->ahead_ms);
+    if (count < 2)
+        return CLOCK_UNKNOWN;
+    uint32_t clocks = peers_clock_ahead(gateway_peers(watch->gateway), voters, count,
+                                        watch->node_id, clock_ms(), &watch->ahead_ms);
+    /* Without enough reports, a dispute goes on but an agreement ends. */
+    if (clocks == 0)
+        return watch->verdict == CLOCK_DISPUTED ? CLOCK_DISPUTED : CLOCK_UNHEARD;
+    if (imaxabs(watch->ahead_ms) <= DIFFERENCE_MS_MAX)
+        return CLOCK_AGREED;
+    /* Nothing tells which of two is wrong, but the one that is behind does nothing early. */
+    return clocks == 2 && watch->ahead_ms > 0 ? CLOCK_UNKNOWN : CLOCK_DISPUTED;
 }
 
-/* Without enough reports, a dispute goes on but an agreement ends. */
 static void compare(struct clock_watch *watch)
 {
     bool was_disputed = watch->verdict == CLOCK_DISPUTED;
-    if (!measure(watch))
-        watch->verdict = was_disputed ? CLOCK_DISPUTED : CLOCK_UNKNOWN;
-    else
-        watch->verdict =
-            imaxabs(watch->ahead_ms) <= DIFFERENCE_MS_MAX ? CLOCK_AGREED : CLOCK_DISPUTED;
+    watch->verdict = measure(watch);
     if (watch->verdict == CLOCK_DISPUTED && !was_disputed)
         LOG_WARN("clock",
                  "this node's clock is far from those of the other voters; scheduled messages and "
@@ -44,6 +48,7 @@ void clock_watch_check(struct clock_watch *watch)
     const struct cluster_identity *identity = catalog_identity(watch->catalog);
     const struct clock_reading reading = {.wall_ms = clock_wall_ms(),
                                           .now_ms = clock_ms(),
+                                          .started_ms = watch->started_ms,
                                           .verdict = watch->verdict,
                                           .level = identity->level};
     bool held = proposer_watch_clock(watch->proposer, &reading);
@@ -68,6 +73,9 @@ static void on_timer(uv_timer_t *timer)
 
 void clock_watch_start(struct clock_watch *watch, uv_loop_t *loop)
 {
+    uint64_t log_ms = catalog_identity(watch->catalog)->clock_ms;
+    uint64_t wall_ms = clock_wall_ms();
+    watch->started_ms = wall_ms > log_ms ? wall_ms : log_ms;
     uv_timer_init(loop, &watch->timer);
     watch->timer.data = watch;
     uv_timer_start(&watch->timer, on_timer, CHECK_MS, CHECK_MS);

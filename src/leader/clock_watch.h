@@ -4,6 +4,7 @@
  * not old. Nothing is released and nothing expires while the clock
  *
  *     is more than five seconds from the median of the voters' clocks, ours included, or
+ *     is that far ahead of the only other voter that is up, or
  *     has jumped ahead, and the log's clock is held (src/replication/log_clock.h).
  *
  * Delivery goes on: it does not depend on the wall clock. Thread: the loop. */
@@ -23,6 +24,7 @@ struct clock_watch {
     const struct catalog *catalog;
     uint32_t node_id;
     enum clock_verdict verdict;
+    uint64_t started_ms;
     bool held;
     int64_t ahead_ms; /* Voters' median minus our clock. */
 };

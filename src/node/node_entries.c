@@ -83,13 +83,14 @@ static void notify_applied(struct node *node, struct applying *applying)
     struct writer_item *item = &applying->item;
     struct slice rest = item->entry;
     struct applied applied;
+    uint64_t now_ms = clock_wall_ms();
     for (uint32_t i = 0;
          i < item->count && applied_next(&rest, &item->results[i], &item->arena, &applied); i++) {
         event_source_apply(node->events, &applied);
         notices_apply(node->notices, &applied);
         catalog_apply(node->catalog, &applied);
         token_book_apply(node->tokens, &applied);
-        leadership_apply(node->leadership, &applied);
+        leadership_apply(node->leadership, &applied, now_ms);
         if (node->leading) {
             maintenance_applied(node->maintenance, &applied);
             recovery_applied(node->recovery, &applied);

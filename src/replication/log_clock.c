@@ -22,8 +22,8 @@ static uint64_t passed_ms(const struct log_clock *clock, uint64_t now_ms)
 
 static bool is_too_far(const struct log_clock *clock, uint64_t wall_ms, uint64_t now_ms)
 {
-    uint64_t step_ms = clock->first && clock->verdict != CLOCK_DISPUTED ? LOG_CLOCK_FIRST_STEP_MS
-                                                                        : LOG_CLOCK_STEP_MS;
+    bool in_doubt = clock->verdict == CLOCK_DISPUTED || clock->verdict == CLOCK_UNHEARD;
+    uint64_t step_ms = clock->first && !in_doubt ? LOG_CLOCK_FIRST_STEP_MS : LOG_CLOCK_STEP_MS;
     return clock->log_ms != 0 && wall_ms > passed_ms(clock, now_ms) + step_ms;
 }
 

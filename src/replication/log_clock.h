@@ -12,7 +12,7 @@
  *
  * What is stamped meanwhile does not age by the leap (storage/model/clock_leaps.h).
  * While nobody led, or the node was off, nobody knows how much time has passed: then a leader's
- * first command may add up to a month.
+ * first command may add up to a month, unless the other voters disagree or have yet to report.
  * Thread: plain data; the proposer's. */
 #ifndef POSTOFFICE_STATE_LOG_CLOCK_H
 #define POSTOFFICE_STATE_LOG_CLOCK_H
@@ -28,7 +28,12 @@ enum {
 #define LOG_CLOCK_FIRST_STEP_MS (UINT64_C(30) * 24 * 3600 * 1000)
 
 /* What the median of the voters' clocks says about this node's. */
-enum clock_verdict { CLOCK_UNKNOWN, CLOCK_AGREED, CLOCK_DISPUTED };
+enum clock_verdict {
+    CLOCK_UNKNOWN,
+    CLOCK_UNHEARD, /* There are other voters, but too few have reported. */
+    CLOCK_AGREED,
+    CLOCK_DISPUTED,
+};
 
 /* Zeroed: the log's clock is not known, and nothing is limited. */
 struct log_clock {

@@ -5,8 +5,6 @@
 
 #include <stdlib.h>
 
-enum { CLOCKS_MIN = 3 }; /* With two, nothing tells which one is wrong. */
-
 /* ---- The format of a report ---- */
 
 static void copies_serialize(struct serializer *s, struct peer_report *report)
@@ -177,8 +175,8 @@ static int compare(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
-                       uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms)
+uint32_t peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
+                           uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms)
 {
     int64_t ahead_ms[PEERS_MAX];
     uint32_t known = 0;
@@ -189,9 +187,9 @@ bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32
         else if (peer_report_is_fresh(report, now_ms))
             ahead_ms[known++] = report->ahead_ms;
     }
-    if (known < CLOCKS_MIN)
-        return false;
+    if (known < 2 || 2 * known <= count)
+        return 0;
     qsort(ahead_ms, known, sizeof *ahead_ms, compare);
-    *ret_ahead_ms = ahead_ms[known / 2];
-    return true;
+    *ret_ahead_ms = known == 2 && ahead_ms[1] == 0 ? ahead_ms[0] : ahead_ms[known / 2];
+    return known;
 }

@@ -91,9 +91,9 @@ bool peer_report_strands(const struct peer_report *report, uint32_t node_id);
 bool peer_report_blocks(const struct peer_report *report, uint32_t node_id);
 bool peer_report_is_fresh(const struct peer_report *report, uint64_t now_ms);
 
-/* Computes how far the median clock of these nodes, ours included, is ahead of ours. False: too few
- * reports are fresh. */
-bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
-                       uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms);
+/* Computes how far the median clock of these nodes, ours included, is ahead of ours. Of two
+ * clocks, it takes the other one. Returns how many it has compared; 0: no majority has reported. */
+uint32_t peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
+                           uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms);
 
 #endif

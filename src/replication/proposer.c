@@ -54,6 +54,7 @@ struct proposer {
     uint32_t spare_count;
     size_t begun; /* Length of the open batch at proposer_begin(). */
     struct log_clock clock;
+    bool told_start; /* In the current hold of the clock. */
     bool marks_holds;
     uint32_t keys_max; /* 0: the default. */
     bool tells_keys_max;
@@ -392,10 +393,15 @@ bool proposer_watch_clock(struct proposer *proposer, const struct clock_reading 
     if (proposer->term == 0)
         return false;
     log_clock_watch(&proposer->clock, reading->wall_ms, reading->now_ms);
+    bool tells_start = proposer->clock.ahead && reading->level >= FEATURE_LEVEL_CLOCK_START;
+    if (tells_start && !proposer->told_start) {
+        command_clock_encode(proposer_begin(proposer), reading->wall_ms, reading->started_ms);
+        proposer_end(proposer, NULL, NULL, 0);
+    }
+    proposer->told_start = tells_start;
     /* On an idle node, nothing else would end the hold in the log. */
     if (was_ahead && !proposer->clock.ahead && proposer->marks_holds) {
-        struct encoder *out = proposer_begin(proposer);
-        command_end(out, command_begin(out, COMMAND_CLOCK, reading->wall_ms));
+        command_clock_encode(proposer_begin(proposer), reading->wall_ms, 0);
         proposer_end(proposer, NULL, NULL, 0);
     }
     return proposer->clock.ahead;
@@ -406,6 +412,7 @@ void proposer_lead(struct proposer *proposer, uint64_t term)
     refuse_replaced(proposer, UINT64_MAX);
     proposer->term = term;
     proposer->clock.first = true;
+    proposer->told_start = false;
 }
 
 void proposer_deposed(struct proposer *proposer, uint64_t now_ms)

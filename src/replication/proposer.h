@@ -90,6 +90,8 @@ void proposer_know_clock(struct proposer *proposer, uint64_t log_ms);
 struct clock_reading {
     uint64_t wall_ms;
     uint64_t now_ms;
+    uint64_t
+        started_ms; /* The earliest time that the log's clock has had since this process began. */
     enum clock_verdict verdict;
     uint32_t level; /* The cluster's feature level. */
 };

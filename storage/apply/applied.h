@@ -10,6 +10,7 @@
 
 #include "base/memory.h"
 #include "storage/apply/store.h"
+#include "storage/model/clock_leaps.h"
 #include "storage/model/command.h"
 #include "storage/model/link_mark.h"
 
@@ -35,6 +36,7 @@ struct applied {
         struct command_decision decision;           /* RETRY, DISCARD */
         struct command_decision_step decision_step; /* Their steps. */
         struct token token_create;                  /* With its id. */
+        uint64_t clock_started_ms;
         struct link_key link_forget;
         struct command_records erase;
         struct {

@@ -28,7 +28,10 @@ int clock_advance(struct store *store, const struct command *command, struct err
 int apply_clock(struct store *store, const struct command *command, struct command_result *result,
                 struct error *error)
 {
-    (void)store;
+    struct clock_leaps leaps = store->leaps;
+    uint64_t started_ms;
     (void)result;
-    return command->body.length == 0 ? 0 : command_error(error, ERR_CORRUPT, "clock");
+    if (command_clock_decode(command->body, &started_ms) != 0)
+        return command_error(error, ERR_CORRUPT, "clock");
+    return clock_leaps_note_start(&leaps, started_ms) ? clock_put_leaps(store, &leaps, error) : 0;
 }

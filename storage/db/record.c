@@ -328,7 +328,7 @@ int record_get_leaps(struct transaction *transaction, struct clock_leaps *ret_le
     struct slice key = slice_text(GLOBAL_KEY_LEAPS);
     struct slice content = {0};
     int rc = record_get(transaction, DATABASE_GLOBAL, key, &content, error);
-    ret_leaps->held_ms = 0;
+    ret_leaps->held_ms = ret_leaps->started_ms = 0;
     ret_leaps->count = 0;
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;

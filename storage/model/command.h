@@ -75,7 +75,7 @@ enum command_type {
     COMMAND_LEVEL = 60, /* Raises the feature level: feature_level.h. */
     /* Removes the keys of recovered messages that their host no longer lists. */
     COMMAND_RECOVERY_FORGET = 61,
-    COMMAND_CLOCK = 62, /* Has only its time, which ends a hold of the clock: clock_leaps.h. */
+    COMMAND_CLOCK = 62,       /* Begins or ends a hold of the clock: clock_leaps.h. */
     COMMAND_LINK_FORGET = 70, /* Removes the mark of a link; the body is its key: link_mark.h. */
 };
 

@@ -27,6 +27,7 @@
  *     6      0.5.0    plans for a topic's limit (storage/tables/room.h); bounds of kept answers,
  *                     and of the releases of one entry;
  *                     idempotency keys in the order of time; `kidx` only for messages that wait;
+ *                     the start of a process whose clock jumps (clock_leaps.h);
  *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
@@ -80,6 +81,7 @@ enum {
     FEATURE_LEVEL_KEYS_BY_TIME = 6,
     FEATURE_LEVEL_SPARSE_KEY_INDEX = 6,
     FEATURE_LEVEL_FILTERS = 6,
+    FEATURE_LEVEL_CLOCK_START = 6,
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,
     FEATURE_LEVEL_REPLAY_AHEAD = 6,

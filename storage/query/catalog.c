@@ -388,6 +388,9 @@ void catalog_apply(struct catalog *catalog, const struct applied *applied)
         return;
     link_book_apply(&catalog->links, applied);
     switch (applied->type) {
+    case COMMAND_CLOCK:
+        (void)clock_leaps_note_start(&catalog->identity.leaps, applied->clock_started_ms);
+        break;
     case COMMAND_INIT:
         if (catalog->identity.id_spaces.count != 0)
             break;

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from cluster import PATIENT, Cluster
 from node import Node, wait_until
+from receiver import Reply
 from test_feature_level import wait_level
 
 AHEAD_SECONDS = 600
@@ -152,7 +153,7 @@ def after_the_jump(node, receiver):
 
 
 def once_it_is_believed(node, receiver, waiting, old, ids):
-    """What came before the jump has aged by it, and nothing else has."""
+    """What an earlier process has stored has aged by the jump, and nothing else has."""
     wait_until(lambda: node.get(f"/api/messages/{old}").status == 404, "the old one is removed")
     assert node.message(ids["alone"])["payload"] == "after"
     assert {topic: publish_once(node, topic) for topic in ids} == ids
@@ -170,8 +171,9 @@ def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, o
     clock = Clock(tmp_path, "-40d" if off else "-20d")
     node = new_node(prefix=clock.prefix)
     waiting, old = before_the_jump(node, receiver)
-    if off:
-        node.stop()
+    node.stop()
+    if not off:
+        node.start()
     clock.set("+0")
     if off:
         node.start()
@@ -190,6 +192,9 @@ def test_a_cluster_whose_clocks_all_jump(receiver, tmp_path):
     try:
         leader = cluster.wait_leader()
         waiting, old = before_the_jump(leader, receiver)
+        restarted = cluster.followers()[0]
+        assert restarted.stop() == 0
+        leader = cluster.make_leader(restarted.start())
         clock.set("+0")
         once_it_is_believed(leader, receiver, waiting, old, after_the_jump(leader, receiver))
     finally:
@@ -217,3 +222,66 @@ def test_a_clock_that_is_wrong_for_a_moment_ages_nothing(new_node, receiver, tmp
     clock.set("+0")
     receiver.wait_requests(2)
     assert node.message(old)["payload"] == "before"
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_machine_that_starts_with_its_old_time(new_node, receiver, tmp_path):
+    """It takes messages before NTP sets its clock."""
+    clock = Clock(tmp_path, "-20d")
+    node = new_node(prefix=clock.prefix)
+    waiting, old = before_the_jump(node, receiver)
+    node.stop()
+    ids = after_the_jump(node.start(), receiver)
+    clock.set("+0")
+    node.wait_log("clock has jumped ahead")
+    node.topic("written-after-the-hold-began")
+    node.stop()
+    once_it_is_believed(node.start(), receiver, waiting, old, ids)
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_retry_is_made_while_the_clock_is_held(new_node, new_receiver, tmp_path):
+    statuses = [200, 500]
+    receiver = new_receiver(lambda _: Reply(statuses.pop(0) if statuses else 200))
+    clock = Clock(tmp_path, "-8h")
+    node = new_node(prefix=clock.prefix)
+    node.topic()
+    node.publisher(receiver.url, ordering="strict", seconds_retry=2)
+    node.wait_state(node.publish("first")["id"], "delivered")
+    clock.set("+0")
+    node.wait_log("clock has jumped ahead")
+    node.publish("fails once")
+    receiver.wait_requests(2)
+    for number in range(5):
+        time.sleep(0.1)  # A message gets an early grant only on an idle node.
+        node.publish(number)
+    node.wait_backlog(1)
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_two_of_three_compare_their_clocks(cluster, receiver, tmp_path):
+    def schedule(node, payload, **delay):
+        at = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(**delay)
+        body = {"topic": "orders", "payload": payload, "schedule_at": at.isoformat()}
+        assert node.post("/api/messages", body).status == 201
+
+    right = cluster.wait_leader()
+    wrong, down = cluster.followers()
+    right.topic()
+    right.publisher(receiver.url)
+    schedule(right, "next week", days=7)
+    clock = Clock(tmp_path, "+20d")
+    assert wrong.stop() == 0 and down.stop() == 0
+    wrong.prefix = clock.prefix
+    cluster.make_leader(wrong.start())
+    wrong.wait_log("clock is far")
+    schedule(cluster.make_leader(right), "by the right clock", seconds=1)
+    receiver.wait_requests(1)
+    cluster.make_leader(wrong)
+    clock.set("+0")
+    schedule(wrong, "by both", seconds=2)
+    receiver.wait_requests(2)
+    assert [each.body for each in receiver.arrived()] == [b'"by the right clock"', b'"by both"']

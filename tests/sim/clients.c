@@ -134,7 +134,7 @@ static void on_request(struct event *event)
     proposer_end(node->proposer, on_done, client, tries);
     struct command command;
     if (proposer_can_grant_early(node->proposer, &command))
-        leadership_grant_early(node->leadership, &command);
+        leadership_grant_early(node->leadership, &command, node_wall_ms(node));
 }
 
 /* ---- At the client ---- */

@@ -120,7 +120,7 @@ static void notify_applied(struct node *node, const struct entry *entry,
     struct applied applied;
     for (uint32_t i = 0; i < count && applied_next(&rest, &results[i], arena, &applied); i++) {
         catalog_apply(node->catalog, &applied);
-        leadership_apply(node->leadership, &applied);
+        leadership_apply(node->leadership, &applied, node_wall_ms(node));
     }
     catalog_set_applied_index(node->catalog, entry->index);
     proposer_applied(node->proposer, entry->index, entry->term, results, count);

@@ -132,6 +132,42 @@ static void test_a_wrong_clock_does_not_shorten_the_backoff(void **state)
     assert_in_range(world->seen[publisher][7].sends, 3, 4);
 }
 
+/* The clock jumps ahead and back at random, and is distrusted only when the node next looks at it. */
+static void test_jumps_forget_no_retry_and_hurry_at_most_one(void **state)
+{
+    enum { ROUNDS = 3, HOUR_MS = 3600 * 1000 };
+    (void)state;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct publisher_options options = {
+            .expire_after_seconds = 3600, .retry_seconds = 60, .retry_seconds_max = 60};
+        struct world world;
+        world_open(&world, seed);
+        uint32_t topic = world_topic(&world);
+        uint32_t id = world_publisher_with(&world, topic, &options);
+        world.receivers[id] = RECEIVER_PICKY;
+        world.restrictions.trusted_upto_ms = world.now_ms + HOUR_MS / 2;
+        world_publish(&world, topic, 7);
+        for (int i = 0; i < ROUNDS; i++) {
+            uint64_t jump_ms = HOUR_MS + world_random(&world, 100 * HOUR_MS);
+            world_run_for(&world, 500 + world_random(&world, 2000));
+            world.now_ms += jump_ms;
+            world_run_for(&world, world_random(&world, 1000));
+            world.restrictions.clock_wrong = true;
+            scheduler_restricted(world.scheduler);
+            world_run_for(&world, 500 + world_random(&world, 2000));
+            world.now_ms -= jump_ms;
+            world_run_for(&world, world_random(&world, 1000));
+            world.restrictions.clock_wrong = false;
+            scheduler_restricted(world.scheduler);
+        }
+        assert_in_range(world.seen[id][7].sends, 1, 1 + 2 * ROUNDS);
+        world.receivers[id] = RECEIVER_GOOD;
+        world_run_for(&world, 90 * 1000);
+        assert_int_equal(world_counts(&world, id).delivered, 7);
+        world_close(&world);
+    }
+}
+
 static void test_scheduled_messages_are_on_time(void **state)
 {
     struct world *world = *state;
@@ -157,6 +193,7 @@ static void test_scheduled_messages_are_on_time(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_jumps_forget_no_retry_and_hurry_at_most_one),
         cmocka_unit_test(test_a_clock_that_was_set_back_delays_nothing),
         WORLD_TEST(test_a_manual_retry_waits_for_no_clock, 34),
         WORLD_TEST(test_an_update_retries_once_if_the_clock_stands_still, 35),

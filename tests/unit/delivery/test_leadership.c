@@ -105,7 +105,7 @@ static void apply(struct fixture *fixture, struct encoder *entry, struct command
     struct applied applied;
     assert_true(applied_next(&rest, &result, &arena, &applied));
     catalog_apply(fixture->catalog, &applied);
-    leadership_apply(fixture->leadership, &applied);
+    leadership_apply(fixture->leadership, &applied, applied.time_ms);
     arena_close(&arena);
     encoder_close(entry);
 }
@@ -504,7 +504,7 @@ static void test_large_payloads_are_filtered_by_readers(void **state)
     command_end(&entry, begun);
     struct slice rest = encoder_slice(&entry);
     assert_int_equal(command_next(&rest, &command), 0);
-    leadership_grant_early(fixture->leadership, &command);
+    leadership_grant_early(fixture->leadership, &command, 20);
     assert_int_equal(fixture->type, 0);
     apply(fixture, &entry, (struct command_result){.count = 1, .id = 2, .position = 2});
     leadership_run(fixture->leadership, 20);

@@ -102,9 +102,21 @@ static void test_the_first_time_of_a_leadership(void **state)
     assert_int_equal(log_clock_time(&clock, wall + 21 * DAY_MS, 0), wall + 20 * DAY_MS + 1);
 }
 
+static void test_a_first_step_waits_for_the_other_voters(void **state)
+{
+    struct log_clock clock = {.first = true, .verdict = CLOCK_UNHEARD};
+    uint64_t later = wall + 20 * DAY_MS;
+    (void)state;
+    log_clock_note(&clock, wall, 1000);
+    assert_int_equal(time_after_look(&clock, later, 1000), wall + 1);
+    clock.verdict = CLOCK_AGREED;
+    assert_int_equal(time_after_look(&clock, later + 1000, 2000), later + 1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_first_step_waits_for_the_other_voters),
         cmocka_unit_test(test_usual_times_are_used),
         cmocka_unit_test(test_a_moment_ten_years_ahead),
         cmocka_unit_test(test_a_clock_that_stands_by_it),

@@ -139,14 +139,15 @@ static void test_median_shows_the_wrong_clock(void **state)
     assert_int_equal(ahead(&peers, NOW_MS), -60000);
 }
 
-/* With two different clocks, nothing tells which one is wrong. */
-static void test_two_clocks_are_too_few(void **state)
+static void test_of_two_clocks_the_other_counts(void **state)
 {
     struct peers peers = {0};
     (void)state;
     assert_int_equal(ahead(&peers, NOW_MS), UNKNOWN);
+    receive(&peers, 2, -60000);
+    assert_int_equal(ahead(&peers, NOW_MS), -60000);
     receive(&peers, 2, 60000);
-    assert_int_equal(ahead(&peers, NOW_MS), UNKNOWN);
+    assert_int_equal(ahead(&peers, NOW_MS), 60000);
     receive(&peers, 3, 60000);
     assert_int_equal(ahead(&peers, NOW_MS), 60000);
     assert_int_equal(ahead(&peers, NOW_MS + PEERS_FRESH_MS), UNKNOWN);
@@ -160,7 +161,7 @@ int main(void)
         cmocka_unit_test(test_more_figures_than_known),
         cmocka_unit_test(test_malformed_reports_are_ignored),
         cmocka_unit_test(test_median_shows_the_wrong_clock),
-        cmocka_unit_test(test_two_clocks_are_too_few),
+        cmocka_unit_test(test_of_two_clocks_the_other_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -106,9 +106,47 @@ static void test_a_clock_that_comes_back_leaves_no_leap(void **state)
     assert_int_equal(expire(begin_ms + 7 * DAY_MS + 1), 2);
 }
 
+/* One process runs through all jumps, and sometimes the store is opened again during a hold. */
+static void test_what_a_process_has_stamped_ages_by_the_time_that_has_passed(void **state)
+{
+    enum { JUMPS = 20 };
+    uint64_t random = random_seed(56);
+    uint64_t started_ms = begin_ms + 2;
+    uint64_t now_ms = started_ms;
+    uint64_t passed_ms = 0;
+    uint64_t stamps_ms[JUMPS], real_ms[JUMPS];
+    const struct clock_leaps *leaps = &catalog_identity(catalog)->leaps;
+    (void)state;
+    assert_int_equal(publish(now_ms, "first", false), 0);
+    for (int i = 0; i < JUMPS; i++) {
+        uint64_t step_ms = 1 + random_number(&random) % (DAY_MS / JUMPS - 1);
+        stamps_ms[i] = now_ms;
+        real_ms[i] = passed_ms;
+        now_ms += step_ms;
+        passed_ms += step_ms;
+        command_clock_encode(&entry, now_ms, started_ms);
+        tell(true);
+        if (random_number(&random) % 4 == 0) {
+            fixture_commit(&fixture);
+            fixture_reopen(&fixture);
+        }
+        if (i == 0 || random_number(&random) % 3 != 0) /* Otherwise the clock comes back. */
+            now_ms += 7 * DAY_MS + random_number(&random) % DAY_MS;
+        tell_time(now_ms);
+        for (int j = 0; j <= i; j++)
+            assert_int_equal(now_ms - clock_leaps_correct(leaps, stamps_ms[j]),
+                             passed_ms - real_ms[j]);
+        assert_int_equal(publish(now_ms, "first", false), ERR_EXISTS);
+    }
+    assert_int_equal(expire(now_ms - passed_ms + 7 * DAY_MS - 1), 2); /* From before the start. */
+    assert_int_equal(expire(now_ms - passed_ms + 7 * DAY_MS), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_what_a_process_has_stamped_ages_by_the_time_that_has_passed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_ages_count_from_the_end_of_the_leap, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_second_leap_does_not_undo_the_first, set_up,
