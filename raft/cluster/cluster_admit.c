@@ -54,11 +54,12 @@ static void check_majority(struct cluster *cluster)
 /* --- Deciding. `member` is the asking node's entry in the table, or NULL --- */
 
 /* Returns whether the member is still connected at its old address: then the node that asks is a
- * duplicate. */
+ * duplicate, unless the connected process (identity.h) advertises the new address itself. */
 static bool is_duplicate(const struct cluster *cluster, const struct member *member,
                          const struct join_request *request)
 {
-    if (member == NULL || request->empty || strcmp(member->address, request->address) == 0)
+    if (member == NULL || request->empty || strcmp(member->address, request->address) == 0 ||
+        strcmp(member->advertised, request->address) == 0)
         return false;
     struct replica_member known = members_configured(cluster, member->node_id);
     return known.id == request->raft_id && strcmp(known.address, request->address) != 0 &&

@@ -45,6 +45,13 @@ static void send_address(struct cluster *cluster, uint32_t node_id)
         gossip_send(cluster, node_id, CALL_ADDRESS, slice_text(address));
 }
 
+void cluster_set_stopping(struct cluster *cluster)
+{
+    cluster->stopping = true;
+    for (unsigned i = 0; !cluster_is_idle(cluster) && i < cluster->members_count; i++)
+        gossip_send(cluster, cluster->members[i]->node_id, CALL_STOPPING, slice_text(""));
+}
+
 void gossip_tick(struct cluster *cluster, uint64_t now_ms)
 {
     uint8_t keep[8];
@@ -52,6 +59,8 @@ void gossip_tick(struct cluster *cluster, uint64_t now_ms)
     if (now_ms - cluster->gossip_sent_ms < REPEAT_MS)
         return;
     cluster->gossip_sent_ms = now_ms;
+    if (cluster->stopping)
+        cluster_set_stopping(cluster);
     if (leads)
         cluster->keep_index = replica_keep_index(cluster->replica);
     put_u64(keep, cluster->keep_index);
@@ -79,6 +88,9 @@ void gossip_save_match(struct cluster *cluster, struct member *member)
 
 void gossip_connected(struct cluster *cluster, struct member *member)
 {
+    /* It may be a new process. The same one repeats what it has said. */
+    member->advertised[0] = '\0';
+    member->stopping = false;
     if (!member_has_log(cluster->state)) {
         initial_send(cluster, member->node_id);
         return;
@@ -113,9 +125,12 @@ static void receive_address(struct cluster *cluster, uint64_t from, struct slice
     memcpy(address, text.data, text.length);
     if (strlen(address) != text.length || !address_is_dialable(address))
         return;
+    struct member *member = members_find(cluster, node_id);
+    if (member != NULL && member->raft_id == from)
+        memcpy(member->advertised, address, sizeof address);
     if (member_has_log(cluster->state) && accepts_address(cluster, from))
         members_add(cluster, node_id, from, address);
-    else if (cluster->state == MEMBER_BOOTSTRAPPING && members_find(cluster, node_id) != NULL)
+    else if (cluster->state == MEMBER_BOOTSTRAPPING && member != NULL)
         members_add(cluster, node_id, 0, address);
     else if (cluster->state == MEMBER_JOINING && callbacks->invited != NULL)
         (void)callbacks->invited(callbacks->context, address);
@@ -142,12 +157,15 @@ static void check_match(struct cluster *cluster, const uint8_t *match)
 void gossip_receive(struct cluster *cluster, uint64_t from, enum cluster_call_kind kind,
                     struct slice body)
 {
+    struct member *member = members_find(cluster, handshake_node(from));
     bool has_log = member_has_log(cluster->state);
     bool from_leader = has_log && replica_status(cluster->replica).leader_id == from;
     if (kind == CALL_BOOTSTRAP) {
         initial_receive(cluster, handshake_node(from), body);
     } else if (kind == CALL_ADDRESS) {
         receive_address(cluster, from, body);
+    } else if (kind == CALL_STOPPING && member != NULL) {
+        member->stopping = true;
     } else if (kind == CALL_LEFT) {
         cluster->ask_until_ms = clock_ms() + ASK_MS;
     } else if (kind == CALL_MATCH && has_log && body.length == MATCH_BYTES) {

@@ -47,6 +47,7 @@ enum cluster_call_kind {
     CALL_LEFT,          /* The receiver may have been removed, and should ask. */
     CALL_ADDRESS,       /* The sender's HOST:PORT. */
     CALL_MATCH,         /* The receiver's Raft id, a term, and the index acknowledged in it. */
+    CALL_STOPPING,      /* The sender shuts down, and should not lead. */
 };
 
 struct cluster_transfer {
@@ -68,9 +69,11 @@ struct member {
     uint64_t raft_id;   /* From the configuration; 0: none yet. */
     uint64_t proved_id; /* From its last handshake; 0: none yet. */
     char address[MEMBER_ADDRESS_SIZE];
-    uint64_t contact_ms;    /* When its last frame came; 0: never. */
-    unsigned silent_checks; /* Consecutive checks that found it silent. */
-    bool large_call;        /* A part of one, or of its answer, has come since the last check. */
+    char advertised[MEMBER_ADDRESS_SIZE]; /* By the process that is connected. */
+    bool stopping;                        /* That process has sent CALL_STOPPING. */
+    uint64_t contact_ms;                  /* When its last frame came; 0: never. */
+    unsigned silent_checks;               /* Consecutive checks that found it silent. */
+    bool large_call; /* A part of one, or of its answer, has come since the last check. */
     struct sender sender;
     uint64_t behind_sent_ms;    /* When it was last sent CALL_BEHIND. */
     uint64_t empty_ms;          /* When it last asked as an empty node; 0: never. */
@@ -130,6 +133,7 @@ struct cluster {
     uint64_t keep_index;     /* Other members need the entries after it. */
     uint64_t snapshot_index; /* cluster_keep_from() */
     bool needs_space;        /* cluster_need_space() */
+    bool stopping;
     uint64_t gossip_sent_ms;
     uint64_t silence_checked_ms;
     struct stall appends; /* In flight to the log's writer. */

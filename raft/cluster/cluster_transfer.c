@@ -38,15 +38,21 @@ static bool is_up(const struct cluster *cluster, uint64_t raft_id, uint64_t now_
            now_ms - member->contact_ms < cluster->options.election_timeout_ms;
 }
 
-/* Returns the named voter, or else the connected voter with most of the log; 0: none. */
+static bool is_available(const struct cluster *cluster, uint64_t raft_id, uint64_t now_ms)
+{
+    return is_up(cluster, raft_id, now_ms) &&
+           !members_find(cluster, handshake_node(raft_id))->stopping;
+}
+
+/* Returns the named voter, or else the available voter with most of the log; 0: none. */
 static uint64_t choose(const struct cluster *cluster, uint32_t node_id, uint64_t now_ms)
 {
     uint64_t chosen = 0;
     uint64_t most = 0;
     for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
         struct replica_member member = replica_member(cluster->replica, i);
-        bool meant =
-            node_id == 0 ? is_up(cluster, member.id, now_ms) : handshake_node(member.id) == node_id;
+        bool meant = node_id == 0 ? is_available(cluster, member.id, now_ms)
+                                  : handshake_node(member.id) == node_id;
         if (!member.voter || !meant || handshake_node(member.id) == cluster->options.node_id)
             continue;
         if (chosen == 0 || member.match_index > most) {

@@ -35,6 +35,7 @@ struct service_parts {
     const struct backend_definitions *definitions;
     struct backups *backups;
     struct scrubber *scrubber;
+    const char *damage; /* What is wrong with this node's state; empty: nothing. */
     struct catalog *catalog;
     struct proposer *proposer;
     struct reads *reads;

@@ -63,8 +63,11 @@ static void on_handed_over(void *context, int code, bool drained)
 {
     struct member_change *change = context;
     (void)drained; /* Deliveries in doubt are marked when sent again. */
-    if (code == ERR_NOT_FOUND || code == ERR_UNAVAILABLE)
+    if (code == ERR_NOT_FOUND)
         answer(change, ERR_INVALID, "to", no_target);
+    else if (code == ERR_UNAVAILABLE) /* Clients repeat a 503, and each try holds up publishing. */
+        answer(change, ERR_CONFLICT, NULL,
+               "the successor did not take over in time: it is down, stopping or behind");
     else if (code == ERR_CANCELLED)
         answer(change, ERR_UNKNOWN_OUTCOME, NULL,
                "this node is stopping, and hands leadership to any voter that is up");

@@ -153,6 +153,10 @@ static const char stranded_reason[] =
 static const char blocked_reason[] =
     "small packets reach it, but the leader's entries do not: check the MTU of the path to it";
 
+static const char damaged_reason[] =
+    "its state is damaged: a member is rebuilt once the others can do without it, a single node is "
+    "repaired at its next start; see its log";
+
 static const char refused_reason[] =
     "the other members refuse this process: another one is this node, too; stop one of them";
 static const char double_reason[] = "a second process says that it is this node, and is refused: "
@@ -276,6 +280,8 @@ static void fill_member(struct service *service, const struct cluster_member *kn
                                       .level = known->level};
     /* A new member has not reported yet. */
     bool reached = fresh || (report == NULL && known->state != CLUSTER_MEMBER_UNREACHABLE);
+    if (own ? service->parts.damage[0] != '\0' : fresh && report->damaged)
+        member->state_reason = damaged_reason;
     fill_state(service, known, cluster, reached, member);
     if (own) {
         member->url = service->parts.url;
@@ -340,6 +346,7 @@ void service_report(void *context, struct peer_report *ret_report)
     ret_report->applied_index = catalog_applied_index(service->parts.catalog);
     ret_report->state_hash = service_statistics(service)->state_hash;
     ret_report->marks = service_statistics(service)->marks;
+    ret_report->damaged = service->parts.damage[0] != '\0';
     ret_report->figures = own_figures(service);
     const char *reason;
     ret_report->writable = is_writable(service, &reason);

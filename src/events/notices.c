@@ -314,6 +314,37 @@ static void report_limit(struct notices *notices, const struct applied *applied,
                                         .limit_bytes = topic->options.max_backlog_bytes});
 }
 
+/* Returns the member's absence, or else a free slot, or NULL. */
+static struct absence *find_absence(struct notices *notices, uint32_t node_id)
+{
+    struct absence *found = NULL;
+    for (struct absence *each = notices->absences; each < notices->absences + BACKEND_MEMBERS_MAX;
+         each++)
+        if (each->node_id == node_id || (each->node_id == 0 && found == NULL))
+            found = each;
+    return found;
+}
+
+/* Follows what leaders publish about members, so that the next one knows who is missing. */
+static void follow_absences(struct notices *notices, const struct message *message)
+{
+    struct slice attributes = message->attributes, name, type;
+    char key[16] = "";
+    if (message->key.length >= sizeof key || message->key.length == 0 ||
+        attribute_next(&attributes, &name, &type) != 0)
+        return;
+    bool missing = slice_equal(type, slice_text("member.missing"));
+    if (!missing && !slice_equal(type, slice_text("member.back")))
+        return;
+    const struct topic *own = catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC));
+    memcpy(key, message->key.data, message->key.length);
+    uint32_t node_id = (uint32_t)strtoul(key + strlen("node-"), NULL, 10);
+    struct absence *absence = find_absence(notices, node_id);
+    if (own != NULL && own->id == message->topic_id && absence != NULL)
+        *absence =
+            missing ? (struct absence){node_id, message->received_ms, true} : (struct absence){0};
+}
+
 void notices_apply(struct notices *notices, const struct applied *applied)
 {
     if (applied->result->dropped > 0)
@@ -324,6 +355,10 @@ void notices_apply(struct notices *notices, const struct applied *applied)
     if (applied->result->code != 0)
         return;
     switch (applied->type) {
+    case COMMAND_MESSAGES:
+        if (applied->keyed && applied->messages.count == 1)
+            follow_absences(notices, applied->messages.all);
+        break;
     case COMMAND_CIRCUIT:
         report_circuit(notices, applied, applied->circuit.publisher_id, &applied->circuit.circuit);
         break;
@@ -473,7 +508,7 @@ static struct absence watch_presence(struct notices *notices, const struct backe
             absence = notices->absences[i];
     bool away =
         strcmp(member->state, "unreachable") == 0 || strcmp(member->state, "quarantined") == 0;
-    bool missing = away && now_ms >= absence.since_ms + notices->missing_ms;
+    bool missing = away && (absence.reported || now_ms >= absence.since_ms + notices->missing_ms);
     if (missing != absence.reported)
         report(notices, &(struct event){.type = missing ? "member.missing" : "member.back",
                                         .text = missing ? "is missing from the cluster" : "is back",
@@ -531,7 +566,9 @@ void notices_tick(struct notices *notices, const struct backend_status *status, 
         watch_members(notices, status, now_ms);
         watch_links(notices, now_ms);
     } else {
-        memset(notices->absences, 0, sizeof notices->absences);
+        for (unsigned i = 0; i < BACKEND_MEMBERS_MAX; i++)
+            if (status->leader || !notices->absences[i].reported)
+                notices->absences[i] = (struct absence){0};
     }
     if (status->leader)
         watch_client_certificates(notices, now_ms);

@@ -151,6 +151,7 @@ static void lead_when_applied(struct node *node)
     maintenance_lead(node->maintenance);
     recovery_lead(node->recovery);
     reconciler_begin(&node->definitions);
+    node_stop_leading(node);
 }
 
 static void emit_message_events(struct node *node);

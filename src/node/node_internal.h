@@ -176,6 +176,8 @@ void node_repair_soon(struct node *node);
 
 /* node_stop.c: begins the shutdown, at whose end the loop has no more handles. */
 void node_stop(struct node *node, int signal_number);
+/* Hands over at once if this node was elected during its shutdown: it would deliver nothing. */
+void node_stop_leading(struct node *node);
 
 /* node_files.c */
 

@@ -71,9 +71,32 @@ int node_open_store(struct node *node, struct error *error)
     return rc == 0 ? 0 : error_wrap(error, rc, "read the store");
 }
 
-const char *node_raft_address(const struct settings *settings)
+static const char *address_of_flags(const struct settings *settings)
 {
     return settings->raft_advertise != NULL ? settings->raft_advertise : settings->raft_listen;
+}
+
+/* Returns whether the list's entry is how the others reach this listener. Another port or another
+ * IP address means that the node has moved. */
+static bool stands_for(const char *listed, const char *listen)
+{
+    struct endpoint entry;
+    struct endpoint own;
+    struct sockaddr_storage socket;
+    if (endpoint_parse(listed, &entry, NULL) != 0 || endpoint_parse(listen, &own, NULL) != 0)
+        return false;
+    return entry.port == own.port &&
+           (endpoint_is_wildcard(&own) ||
+            (endpoint_socket(&own, &socket) && !endpoint_socket(&entry, &socket)));
+}
+
+const char *node_raft_address(const struct settings *settings)
+{
+    for (uint32_t i = 0; settings->raft_advertise == NULL && i < settings->member_count; i++)
+        if (settings->members[i].id == settings->node_id &&
+            stands_for(settings->members[i].address, settings->raft_listen))
+            return settings->members[i].address;
+    return address_of_flags(settings);
 }
 
 int node_open_cluster(struct node *node, struct error *error)
@@ -255,7 +278,7 @@ static void write_url(const struct settings *settings, char *url, size_t size)
     /* Both were checked when the settings were read. */
     (void)endpoint_parse(settings->listen.texts[0], &listen, NULL);
     if (endpoint_is_wildcard(&listen)) {
-        (void)endpoint_parse(node_raft_address(settings), &raft, NULL);
+        (void)endpoint_parse(address_of_flags(settings), &raft, NULL);
         memcpy(listen.host, raft.host, sizeof listen.host);
         if (endpoint_is_wildcard(&raft) || endpoint_is_loopback(&raft))
             gethostname(listen.host, sizeof listen.host - 1);
@@ -397,6 +420,7 @@ void node_make_service(struct node *node)
         .definitions = &node->definitions.status,
         .backups = node->backups,
         .scrubber = node->scrubber,
+        .damage = node->damage,
         .catalog = node->catalog,
         .proposer = node->proposer,
         .reads = node->reads,

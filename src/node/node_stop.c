@@ -22,8 +22,6 @@ enum {
 
 struct node_stop {
     uint64_t serve_until_ms; /* The API answers at least until then. */
-    bool handed_over;        /* Another member has taken over. */
-    bool has_repeated;       /* It has handed over a second time. */
     uv_timer_t linger;       /* It runs between the handover and the end of the API. */
     uv_check_t last_turn;
     bool has_turned;
@@ -151,18 +149,9 @@ static void on_http_closed(void *context)
     cluster_close(node->cluster, on_cluster_closed, node);
 }
 
-static void hand_over(struct node *node);
-
 static void on_lingered(uv_timer_t *timer)
 {
     struct node *node = timer->data;
-    /* The new leader may have failed during the delay. If it stops too, it hands over to this node
-     * each time, so once is enough. */
-    if (node->stop->handed_over && node->leading && !node->stop->has_repeated) {
-        node->stop->has_repeated = true;
-        hand_over(node);
-        return;
-    }
     uv_close((uv_handle_t *)timer, NULL);
     http_server_close(node->http, HTTP_GRACE_MS, on_http_closed, node);
 }
@@ -174,20 +163,26 @@ static void on_handed_over(void *context, int code, bool drained)
     uint64_t now_ms = clock_ms();
     uint64_t wait_ms =
         now_ms < node->stop->serve_until_ms ? node->stop->serve_until_ms - now_ms : 0;
-    /* A single node has nobody to hand over to, nor to wait for. */
-    node->stop->handed_over = code == 0;
     if (!drained)
         LOG_WARN("delivery", "deliveries were still in flight at shutdown; the next leader repeats "
                              "them, marked as possible duplicates");
-    if (node->stop->handed_over && wait_ms < LINGER_MS)
+    /* A single node has nobody to hand over to, nor to wait for. */
+    if (code == 0 && wait_ms < LINGER_MS)
         wait_ms = LINGER_MS;
     uv_timer_start(&node->stop->linger, on_lingered, wait_ms, 0);
 }
 
 static void hand_over(struct node *node)
 {
-    node->stop->handed_over = false;
     handover_start(node->handover, 0, false, on_handed_over, node);
+}
+
+void node_stop_leading(struct node *node)
+{
+    if (node->stop == NULL || !uv_is_active((uv_handle_t *)&node->stop->linger))
+        return;
+    uv_timer_stop(&node->stop->linger);
+    hand_over(node);
 }
 
 /* Returns the delay in seconds. Ctrl-C needs none: there is no load balancer. */
@@ -210,6 +205,7 @@ void node_stop(struct node *node, int signal_number)
     node->stop->linger.data = node;
     node->stopping_since_ms = clock_ms();
     node->stop->serve_until_ms = node->stopping_since_ms + delay_s * 1000ull;
+    cluster_set_stopping(node->cluster);
     service_begin_shutdown(node->service);
     http_server_begin_shutdown(node->http);
     hand_over(node);

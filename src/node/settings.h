@@ -41,7 +41,7 @@ struct settings {
     const char *data_dir;
     uint32_t node_id;
     const char *raft_listen;
-    const char *raft_advertise;                           /* NULL: as raft_listen. */
+    const char *raft_advertise;                           /* May be NULL. */
     const char *advertise_url;                            /* NULL: from the first listen address. */
     struct settings_member members[SETTINGS_MEMBERS_MAX]; /* The first ones; none: alone. */
     uint32_t member_count;

@@ -60,6 +60,7 @@ struct peer_report {
     struct state_hash state_hash;
     uint64_t wall_ms; /* Time of writing, by the sender's clock. */
     bool writable;    /* Set by the leader: it accepts messages. */
+    bool damaged;
     char url[PEERS_URL_MAX];
     char version[PEERS_VERSION_MAX];
     /* Set by the leader: members that need entries its log no longer has. */

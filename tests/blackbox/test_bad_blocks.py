@@ -96,6 +96,9 @@ def supervised(node, action):
 def live_on(node, receiver, waiting, harmed):
     """Retention frees pages, and new messages take them. Then all that is sound must arrive."""
 
+    def goes_on():
+        return node.publish("a lost message expires with the next one", "old")
+
     def expires():
         keep_for(node, 1, "old")
         return node.get("/api/topics/old").json()["data"]["messages"] == 0
@@ -114,7 +117,7 @@ def live_on(node, receiver, waiting, harmed):
             node.post("/api/publishers/1/resume")
         return set(waiting) - harmed <= set(receiver.counts())
 
-    for action in (expires, publishes, delivers):
+    for action in (goes_on, expires, publishes, delivers):
         supervised(node, action)
     for each in receiver.arrived():
         assert each.message_id not in waiting or json.loads(each.body) == waiting[each.message_id]

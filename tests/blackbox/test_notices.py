@@ -130,6 +130,7 @@ def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, aut
         return sum(wanted <= each.items() for each in notices(receiver))
 
     wait_until(lambda: told("member.missing"), "30 election timeouts have passed", timeout=150)
+    cluster.make_leader(cluster.followers()[0])  # It has not reported that itself.
     leader.start()
     wait_until(lambda: told("member.back"), "it is back")
     kinds = [each["type"] for each in notices(receiver) if each["type"].startswith("publisher.")]

@@ -99,8 +99,9 @@ static void test_more_figures_than_known(void **state)
     struct encoder bytes = {0};
     (void)state;
     struct slice whole = written(&bytes, 2, 0);
-    put_u32(bytes.data + whole.length - FIGURES - 4, FIGURES + 1 + 8);
+    put_u32(bytes.data + whole.length - FIGURES - 4, FIGURES + 2 + 8);
     encoder_u8(&bytes, 0); /* No member is blocked. */
+    encoder_u8(&bytes, 0); /* It is not damaged. */
     encoder_u64(&bytes, 77);
     assert_true(peers_receive(&peers, encoder_slice(&bytes), NOW_MS, WALL_MS));
     assert_int_equal(peers_find(&peers, 2)->figures.sync_us, 700);
