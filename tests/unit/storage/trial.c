@@ -384,7 +384,9 @@ static void do_grant(struct trial *trial)
         grant->upto = naive->sequence + 1;
     if (lie == 3 && grant->open_count > 1)
         draft.open[0] = draft.open[1];
-    if (lie >= 10 && lie < 20 && grant->discarded_count > 0)
+    /* Apply cannot notice that a cancelled message without a row is left out. */
+    if (lie >= 10 && lie < 20 && grant->discarded_count > 0 && publisher != NULL &&
+        publisher->cells[draft.discarded[grant->discarded_count - 1]].status == NAIVE_DISCARDED)
         grant->discarded_count--;
     if (lie >= 5 && lie < 10)
         open_first_parked(&draft);
