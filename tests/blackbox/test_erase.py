@@ -90,8 +90,9 @@ def share_large_records(node, topic):
     """Stores the person in 40 records, of 8 MB together."""
     other = json.dumps({"topic": "kept", "payload": "x" * 200_000})
     own = json.dumps({"topic": topic, "key": PERSON, "payload": 1})
+    body = f"{own}\n{other}"
     for _ in range(40):
-        node.post("/api/messages/batch", f"{own}\n{other}", {"content-type": "application/x-ndjson"})
+        node.post("/api/messages/batch", body, {"content-type": "application/x-ndjson"})
 
 
 def test_large_records_are_rewritten_in_several_entries(node):

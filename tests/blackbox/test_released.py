@@ -373,6 +373,12 @@ def test_what_level_6_changes_is_applied_as_before(old_cluster, receiver, new_le
     assert new.request("PATCH", "/api/topics/orders", {"retention_seconds": 1}).status == 200
     wait_until(lambda: new.get(f"/api/messages/{excluded}").status == 404, "it is removed")
     assert new.publisher_state(paused)["backlog"] == 4
+    new.topic("full", max_backlog_bytes=20_000, when_full="drop_oldest")
+    for target, active in ((receiver.url, True), (f"{receiver.url}/held", False)):
+        new.publisher(target, topic="full", ordering="key", active=active)
+    bulk = {"topic": "full", "key": "k", "payload": ["x" * 1000] * 6}
+    for more in [{"schedule_at": "2099-01-01"}] + [{}] * 8:
+        assert new.post("/api/bulk_messages", bulk | more).status == 201
     assert compacted.stop() == 0
     assert run_program("compact", f"--data-dir={compacted.directory}").returncode == 0
     compacted.start()
