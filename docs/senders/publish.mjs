@@ -9,8 +9,10 @@ const nodes = (process.env.POSTOFFICE_URL ?? 'http://127.0.0.1:4000').split(',')
 const token = process.env.POSTOFFICE_TOKEN
 
 // Sends the same bytes to one node after the other, for up to a minute.
+// The payload is JSON text, and is sent as it is: a Number would round long ids.
 async function publish(topic, payload, key) {
-    const body = JSON.stringify({ topic, payload })
+    JSON.parse(payload) // Anything but one value could change the rest of the body.
+    const body = `{"topic": ${JSON.stringify(topic)}, "payload": ${payload}}`
     const headers = { 'content-type': 'application/json', 'idempotency-key': key }
     if (token) headers.authorization = `Bearer ${token}`
     const deadline = performance.now() + 60_000
@@ -34,6 +36,7 @@ async function publish(topic, payload, key) {
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
+    if (line.trim() === '') continue
     // A key from your data, such as "order-42-paid", also survives a restart of this program.
-    console.log(await publish(process.argv[2], JSON.parse(line), randomUUID()))
+    console.log(await publish(process.argv[2], line, randomUUID()))
 }

@@ -65,7 +65,8 @@ def test_the_outbox_is_relayed_once(machine):
         "runuser -u nobody -- pg_ctl -D /tmp/database -l /tmp/log -o '-k /tmp/sockets' start;"
         "createdb -h 127.0.0.1 -U shop shop"
     )
-    machine.start("postoffice serve --listen 127.0.0.1:4010")  # The first URL has no node.
+    # The first URL has no node.
+    machine.start("postoffice serve --listen 127.0.0.1:4010 --max-body-bytes 2MiB")
     wait_ready(machine, 4010)
     machine.run(publish)
     *prepare, relay = outbox.splitlines()
@@ -105,6 +106,21 @@ def test_the_outbox_is_relayed_once(machine):
     wait_until(lambda: sql(left) == "0", "all rows are settled")
     assert stored() == [*first, "é\n", *range(100, 900)]
     assert "does not exist" in sql("SELECT error FROM outbox")
+
+    # Neither a full topic, nor large rows, nor a further column holds up the others.
+    postoffice = settings + "postoffice "
+    machine.run(postoffice + "topic create full --max-backlog-bytes 1KiB")
+    sql("""DELETE FROM outbox; ALTER TABLE outbox ADD created_at timestamptz DEFAULT now();
+        INSERT INTO outbox (topic, payload) SELECT 'full', '0' FROM generate_series(1, 700);
+        INSERT INTO outbox (topic, payload) SELECT 'orders', to_jsonb(repeat('x', n))
+        FROM unnest(ARRAY[900000, 900000, 900000, 15000000, 1, 30000000, 2]) n;""")
+    wait_until(lambda: sql(f"{left} AND topic = 'orders'") == "0", "the other topic's rows move")
+    marked = "SELECT length(payload #>> '{}') FROM outbox WHERE error IS NOT NULL ORDER BY id"
+    assert sql(marked).split() == ["15000000", "30000000"] and int(sql(left)) > 500
+    machine.run(postoffice + "topic change full --max-backlog-bytes 1MiB")
+    wait_until(lambda: sql(left) == "0", "the topic has room again")
+    topics = json.loads(machine.run("curl -s 127.0.0.1:4010/api/topics"))["data"]
+    assert [each["messages"] for each in topics] == [810, 700]
 
 
 def test_prometheus_finds_nodes_with_tokens_up(machine):

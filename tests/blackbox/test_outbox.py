@@ -230,3 +230,8 @@ def test_samples_store_messages_once_while_the_leader_is_killed(new_cluster, lan
     settings = {**os.environ, "POSTOFFICE_URL": others[0].url}
     refused = subprocess.run([*command, "no"], input=b"1\n", env=settings, capture_output=True)
     assert refused.returncode != 0 and b"does not exist" in refused.stderr
+    exact = b"[1234567890123456789,0.12345678901234567890123,1e400]"
+    lines = b"\n \n" + exact + b"\r\n\n"
+    done = subprocess.run([*command, "orders"], input=lines, env=settings, capture_output=True)
+    assert done.returncode == 0, done
+    assert exact in others[0].get(f"/api/messages/{int(done.stdout)}").body
