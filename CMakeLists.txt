@@ -69,7 +69,8 @@ add_layer(raft_log raft/log raft_core PkgConfig::UV)
 add_layer(raft_net raft/net raft_log PkgConfig::OPENSSL)
 add_layer(raftlog raft/cluster raft_net)
 add_layer(wire http/wire base PkgConfig::ZLIB)
-add_layer(http_json http/json wire model base PkgConfig::XXHASH PkgConfig::OPENSSL
+add_layer(http_rules http/rules wire model base PkgConfig::OPENSSL)
+add_layer(http_json http/json http_rules wire model base PkgConfig::XXHASH PkgConfig::OPENSSL
     PkgConfig::ZLIB)
 add_layer(http_h2o http/h2o http_json PkgConfig::UV h2o)
 add_layer(http_server http/server http_h2o)
@@ -108,7 +109,7 @@ target_link_libraries(delivery_links PRIVATE project_options
     $<TARGET_FILE:model> $<TARGET_FILE:base>
     PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads m)
 add_dependencies(delivery_links delivery storage model base)
-add_layer(targets src/targets wire delivery storage base PkgConfig::UV
+add_layer(targets src/targets http_rules wire delivery storage base PkgConfig::UV
     PkgConfig::CURL PkgConfig::CARES PkgConfig::OPENSSL)
 add_layer(access src/access base storage PkgConfig::OPENSSL)
 add_layer(datadir src/datadir base)

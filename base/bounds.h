@@ -299,6 +299,8 @@ enum {
     BOUND_CLIENT_KEY = 8 * 1024,
     BOUND_OAUTH_TEXT = 2048, /* A client's id or secret, a scope, an audience. */
     BOUND_INBOX_SECRET = 1024,
+    BOUND_INBOX_REPLACED = 16, /* Former secrets that a topic recognizes, at 8 bytes each. */
+    BOUND_INBOX_QUERY = 8000,  /* It becomes a header, and servers take 8 KiB in one. */
     /* Requests that wait for the check of their signature, small and large ones each: a second or
      * so of hashing, and a quarter of what all requests may take. */
     BOUND_INBOX_WAITING = 1024,

@@ -102,6 +102,15 @@ groups:
           summary: "topic {{ $labels.topic }} has {{ $value | humanizePercentage }} of its max_backlog_bytes"
           description: "Messages that do not fit are refused with 507."
 
+      - alert: PostofficeInboxRefuses
+        expr: max by (namespace, job, topic, cause) (postoffice_inbox_trouble) == 1
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the inbox of topic {{ $labels.topic }} refuses webhooks: {{ $labels.cause }}"
+          description: "Some senders never repeat them. postoffice topic refusals says why."
+
       - alert: PostofficeSiteSilent
         expr: min by (namespace, job, topic, site) (postoffice_link_silent) == 1
         for: 10m

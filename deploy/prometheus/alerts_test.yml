@@ -351,6 +351,29 @@ tests:
               summary: "site a does not reach topic sales"
               description: "It is down or cut off, or its link is paused or refused. Its messages wait there."
 
+  # Each node reports the same inbox.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_inbox_trouble{job="postoffice",instance="n1",topic="github",cause="too_large"}'
+        values: '1x10'
+      - series: 'postoffice_inbox_trouble{job="postoffice",instance="n2",topic="github",cause="too_large"}'
+        values: '1x10'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PostofficeInboxRefuses
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: PostofficeInboxRefuses
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+              topic: github
+              cause: too_large
+            exp_annotations:
+              summary: "the inbox of topic github refuses webhooks: too_large"
+              description: "Some senders never repeat them. postoffice topic refusals says why."
+
   # A member that was rebuilt in time, and a node that cannot be.
   - interval: 1m
     input_series:

@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/process.h"
 #include "http/json/event_ring.h"
+#include "http/rules/limited.h"
 #include "storage/model/command.h"
 #include "storage/model/filter.h"
 #include "storage/model/history.h"
@@ -38,6 +39,12 @@ struct backend_caller {
     uint64_t expires_ms; /* 0: never. It is not forwarded. */
     bool may_cancel;     /* As in struct token. It is not forwarded. */
 };
+
+/* Returns the role of a caller that is limited to topics, or 0. */
+static inline enum role caller_limited(const struct backend_caller *caller)
+{
+    return caller->topics.length > 0 ? caller->role : 0;
+}
 
 /* These messages go to one topic, all or none. attribute_encode() has encoded their attributes. The
  * backend fills in topic and times. */
@@ -81,6 +88,7 @@ struct backend_topic_change {
     struct slice if_match;        /* See entity_tag.h; empty: the change is unconditional. */
     uint64_t given;               /* For options_merge(). */
     struct topic_options options; /* The name cannot be changed. */
+    bool refuses_replaced;        /* A former secret of its inbox must not come back. */
     bool compares;                /* Nothing is changed, and the result has `publishers.changes`. */
 };
 
@@ -654,6 +662,8 @@ struct backend {
     int (*backup_take)(struct backup *backup, struct encoder *part, struct error *error);
     void (*backup_close)(struct backup *backup);
 
+    /* Returns the feature level that the next command will meet. */
+    uint32_t (*level)(void *context);
     const struct id_spaces *(*id_spaces)(void *context);
     void (*status)(void *context, struct backend_status *ret_status);
     /* Errors: ERR_NOT_FOUND. */
@@ -662,6 +672,7 @@ struct backend {
     /* Returns the topic as this node knows it, until the next turn of the loop; NULL: there is none.
      * Only its id and options are set. */
     const struct topic *(*topic_find)(void *context, struct slice name);
+    const struct topic *(*topic_by_id)(void *context, uint32_t id);
     /* Returns the name of the publisher's topic, borrowed until the next turn of the loop; empty:
      * there is no such publisher. */
     struct slice (*publisher_topic)(void *context, uint32_t publisher_id);

@@ -86,7 +86,7 @@ static void write_replicas(struct json_writer *json, const struct backend_result
                            enum role reader)
 {
     json_write_name(json, "replicated_to");
-    if (result->messages.replicas == NULL || reader == ROLE_SUBSCRIBE) {
+    if (result->messages.replicas == NULL || !limited_sees_sources(reader)) {
         json_write_null(json);
         return;
     }
@@ -115,8 +115,8 @@ void message_write(struct json_writer *json, const struct backend_result *result
         json_write_raw(json, message->payload);
         json_member_string(json, "payload_encoding", payload_encoding_text(message->encoding));
         json_member_text_or_null(json, "content_type", message->content_type);
-        json_member_text_or_null(json, "origin",
-                                 reader == ROLE_SUBSCRIBE ? slice_of(NULL, 0) : message->origin);
+        json_member_text_or_null(
+            json, "origin", !limited_sees_sources(reader) ? slice_of(NULL, 0) : message->origin);
     } else {
         write_preview(json, message->payload);
     }

@@ -287,6 +287,17 @@ static void read_place(struct body_fields *fields, const struct option_info *opt
         body_fields_expect(fields, option->name, "a header's name or a JSON pointer");
 }
 
+static void read_header_name(struct body_fields *fields, const struct option_info *option,
+                             void *member)
+{
+    struct slice *name = member;
+    *name = slice_of(NULL, 0);
+    if (body_fields_text(fields, option->name, BODY_OPTIONAL, BOUND_HEADER_NAME, name) &&
+        (!is_header_name(*name) || header_is_credential(*name)))
+        body_fields_expect(fields, option->name,
+                           "the name of a header other than authorization or cookie");
+}
+
 static void read_list(struct body_fields *fields, const struct option_info *option, void *member)
 {
     static const struct body_list pointers = {.most = BOUND_INDEXED_FIELDS,
@@ -468,6 +479,7 @@ static const struct {
     [OPTION_POINTERS] = {read_list, write_list},
     [OPTION_PATTERNS] = {read_list, write_list},
     [OPTION_ORIGIN] = {read_origin, write_origin},
+    [OPTION_HEADER_NAME] = {read_header_name, write_text},
     [OPTION_PLACE] = {read_place, write_text},
     [OPTION_HEADERS] = {read_headers, write_headers},
     [OPTION_STATUSES] = {read_statuses, write_statuses},

@@ -32,6 +32,11 @@ bool percent_decode(struct slice text, struct arena *arena, struct slice *ret)
     return text.length == 0 || decode(text, '+', arena, ret);
 }
 
+bool form_decode(struct slice text, struct arena *arena, struct slice *ret)
+{
+    return decode(text, ' ', arena, ret);
+}
+
 static bool name_is_known(struct slice name, const char *known, bool *ret_repeats)
 {
     while (known != NULL && *known != '\0') {

@@ -25,6 +25,8 @@ struct query_string {
 /* Decodes a segment of a path (RFC 3986, section 2.1) into the arena, with a NUL. Returns false for
  * a percent sign without two digits. */
 bool percent_decode(struct slice text, struct arena *arena, struct slice *ret);
+/* Does the same, and reads + as a space. */
+bool form_decode(struct slice text, struct arena *arena, struct slice *ret);
 
 /* `known` lists names, separated by commas. A name that ends with an asterisk is a prefix, and one
  * that ends with a plus may be repeated. Errors go to `problem`. */

@@ -3,6 +3,7 @@
 #include "http/json/topic_options.h"
 
 static const char *const names[] = {"name", TOPIC_OPTION_NAMES};
+static const char *const change_names[] = {"name", "refuse_replaced_secret", TOPIC_OPTION_NAMES};
 
 static uint64_t read_options(struct body_fields *fields, struct topic_options *options)
 {
@@ -35,8 +36,10 @@ void request_body_topic_change(struct slice body, struct arena *arena, struct pr
 {
     struct body_fields fields;
     *ret_change = (struct backend_topic_change){0};
-    if (!body_fields_scan_strict(&fields, body, names, arena, problem))
+    if (!body_fields_scan_strict(&fields, body, change_names, arena, problem))
         return;
     body_fields_forbid(&fields, "name", "cannot be changed");
+    body_fields_boolean(&fields, "refuse_replaced_secret", BODY_OPTIONAL,
+                        &ret_change->refuses_replaced);
     ret_change->given = read_options(&fields, &ret_change->options);
 }

@@ -1,17 +1,51 @@
 #include "http/json/topic_options.h"
 
-#include "http/json/inbox_scheme.h"
+#include "base/bounds.h"
 #include "http/json/publisher_secrets.h"
 #include "http/json/target.h"
+#include "http/rules/inbox_scheme.h"
+
+#include <openssl/sha.h>
+
+/* ---- Inboxes ---- */
+
+/* Returns the first option that this kind of inbox does not use. */
+static const char *unused_option(const struct inbox_options *inbox, const char **ret_text)
+{
+    static const char any[] = "needs an inbox";
+    static const char generic[] = "is only for the inboxes \"token\" and \"hmac\"";
+    static const char hmac[] = "is only for the inbox \"hmac\"";
+    const struct topic_options options = {.inbox = *inbox};
+    const struct {
+        const char *name;
+        bool is_used;
+        const char *text;
+    } rules[] = {
+        {"inbox_headers", inbox->kind != INBOX_NONE, any},
+        {"inbox_challenge", inbox->kind != INBOX_NONE, any},
+        {"inbox_id", inbox_is_generic(inbox->kind), generic},
+        {"inbox_auth_header", inbox_is_generic(inbox->kind), generic},
+        {"inbox_scope", inbox->id.length > 0, "needs inbox_id"},
+        {"inbox_hmac_hash", inbox->kind == INBOX_HMAC, hmac},
+        {"inbox_hmac_prefix", inbox->kind == INBOX_HMAC, hmac},
+        {"inbox_hmac_encoding", inbox->kind == INBOX_HMAC, hmac},
+    };
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        *ret_text = rules[i].text;
+        if (!rules[i].is_used && option_is_set(topic_option_find(rules[i].name), &options))
+            return rules[i].name;
+    }
+    return NULL;
+}
 
 const char *inbox_options_fault(const struct inbox_options *inbox, const char **ret_text)
 {
-    *ret_text = "needs an inbox";
-    if (inbox->kind == INBOX_NONE && inbox->headers.length > 0)
-        return "inbox_headers";
-    *ret_text = "is only for the inbox \"token\"";
-    if (inbox->kind != INBOX_TOKEN && inbox->id.length > 0)
-        return "inbox_id";
+    const char *unused = unused_option(inbox, ret_text);
+    if (unused != NULL)
+        return unused;
+    *ret_text = "can't be blank: it names the header with the signature";
+    if (inbox->kind == INBOX_HMAC && inbox->auth_header.length == 0)
+        return "inbox_auth_header";
     if (!inbox_is_signed(inbox->kind))
         *ret_text = inbox->secret.length > 0 ? "needs an inbox that checks signatures" : NULL;
     else if (slice_is(inbox->secret, SECRET_MASK))
@@ -24,12 +58,64 @@ const char *inbox_options_fault(const struct inbox_options *inbox, const char **
 static void change_kind(struct inbox_options *inbox, enum inbox_kind kind)
 {
     const struct inbox_options old = *inbox;
-    *inbox = (struct inbox_options){.kind = kind};
+    *inbox = (struct inbox_options){.kind = kind, .replaced = old.replaced};
     if (inbox_is_signed(kind))
         inbox->secret = old.secret;
-    if (kind != INBOX_NONE)
+    if (kind != INBOX_NONE) {
         inbox->headers = old.headers;
+        inbox->challenge = old.challenge;
+    }
+    if (inbox_is_generic(kind)) {
+        inbox->id = old.id;
+        inbox->scope = old.scope;
+        inbox->auth_header = old.auth_header;
+    }
 }
+
+/* ---- Replaced secrets ---- */
+
+enum { FINGERPRINT_SIZE = 8 };
+
+static bool has_fingerprint(struct slice list, struct slice secret)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH] = {0};
+    SHA256(secret.data, secret.length, digest);
+    for (size_t at = 0; at + FINGERPRINT_SIZE <= list.length; at += FINGERPRINT_SIZE)
+        if (memcmp(list.data + at, digest, FINGERPRINT_SIZE) == 0)
+            return true;
+    return false;
+}
+
+static void add_fingerprint(struct slice *list, struct slice secret, struct arena *arena)
+{
+    enum { KEPT_BYTES = (BOUND_INBOX_REPLACED - 1) * FINGERPRINT_SIZE };
+    if (secret.length == 0 || has_fingerprint(*list, secret))
+        return;
+    size_t kept = list->length < KEPT_BYTES ? list->length : KEPT_BYTES;
+    uint8_t *bytes = arena_take(arena, SHA256_DIGEST_LENGTH + kept);
+    SHA256(secret.data, secret.length, bytes);
+    if (kept > 0)
+        memcpy(bytes + FINGERPRINT_SIZE, list->data, kept);
+    *list = slice_of(bytes, FINGERPRINT_SIZE + kept);
+}
+
+void inbox_secret_note_replaced(struct inbox_options *inbox, const struct inbox_options *stored,
+                                struct arena *arena)
+{
+    if (slice_equal(inbox->secret, stored->secret))
+        return;
+    add_fingerprint(&inbox->replaced, stored->previous_secret, arena);
+    add_fingerprint(&inbox->replaced, stored->secret, arena);
+}
+
+bool inbox_secret_was_replaced(const struct inbox_options *stored, struct slice secret)
+{
+    return secret.length > 0 && !slice_equal(secret, stored->secret) &&
+           (slice_equal(secret, stored->previous_secret) ||
+            has_fingerprint(stored->replaced, secret));
+}
+
+/* ---- All options ---- */
 
 /* Returns the set of options that the request sends back masked, as they were shown. */
 static uint64_t masked_options(const struct topic_options *stored,

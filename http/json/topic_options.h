@@ -14,6 +14,12 @@ const char *inbox_options_fault(const struct inbox_options *inbox, const char **
 const char *topic_options_change(struct topic_options *options, const struct topic_options *request,
                                  uint64_t given, uint64_t now_ms, const char **ret_text);
 
+/* Remembers the stored secret if `inbox` has another, or none. Needs FEATURE_LEVEL_SENDERS. */
+void inbox_secret_note_replaced(struct inbox_options *inbox, const struct inbox_options *stored,
+                                struct arena *arena);
+/* Returns whether the topic has had this secret, and has it no longer. */
+bool inbox_secret_was_replaced(const struct inbox_options *stored, struct slice secret);
+
 /* Writes the options as members, with secrets masked. */
 void topic_options_write(struct json_writer *json, const struct topic_options *options);
 

@@ -1,66 +1,10 @@
 /* Serves POST /in/{topic} once inbox_door.h has admitted the request, and lists refusals. */
-#include "base/json_pointer.h"
 #include "base/utf8.h"
-#include "http/json/inbox_scheme.h"
 #include "http/routes/resources.h"
-#include "http/server/identity.h"
+#include "http/server/inbox_checks.h"
+#include "http/server/inbox_parts.h"
 #include "http/server/server_internal.h"
-#include "storage/model/idempotency.h"
 #include "storage/model/original.h"
-
-static const char text_type[] = "text/plain; charset=utf-8";
-
-/* ---- Repetitions ---- */
-
-static struct slice header_named(const struct request *request, struct slice name)
-{
-    for (uint32_t i = 0; i < request->field_count; i++)
-        if (slice_equal_ignoring_case(request->fields[i].name, name))
-            return request->fields[i].value;
-    return slice_of(NULL, 0);
-}
-
-static void add_hash(struct encoder *key, struct slice bytes)
-{
-    idempotency_hash(bytes, encoder_extend(key, REQUEST_HASH_SIZE));
-}
-
-/* Writes the sender's id, behind a letter for its form and the token's scope. A request without an
- * id is known by its signed time and its body, and without those not at all. */
-static void write_key(struct request *request, const struct inbox_options *inbox,
-                      struct encoder *key)
-{
-    const struct inbox_request parts = {request->fields, request->field_count, request->body};
-    struct slice id = inbox_id_place(inbox);
-    if (id.length > 0)
-        id = id.data[0] == '/' ? inbox_text_at(request, id) : header_named(request, id);
-    struct slice time = id.length > 0 ? slice_of(NULL, 0) : inbox_signed_time(inbox->kind, &parts);
-    if (id.length == 0 && time.length == 0)
-        return;
-    bool is_long = id.length > BOUND_IDEMPOTENCY_KEY;
-    encoder_u8(key, id.length == 0 ? 't' : is_long ? 'h' : 'i');
-    encoder_u32(key, inbox->kind == INBOX_TOKEN ? identity_scope(request) : 0);
-    if (id.length == 0)
-        add_hash(key, time);
-    if (id.length == 0 || is_long)
-        add_hash(key, is_long ? id : request->body);
-    else
-        encoder_bytes(key, id);
-}
-
-/* The request's hash stays zero, because a sender's repetition may have other bytes. */
-static const struct idempotency *key_of(struct request *request, const struct topic *topic)
-{
-    struct encoder *key = request_scratch(request);
-    write_key(request, &topic->options.inbox, key);
-    if (key->length == 0)
-        return NULL;
-    struct idempotency *once = arena_take(&request->arena, sizeof *once);
-    *once = (struct idempotency){.scope = topic->id,
-                                 .route = IDEMPOTENT_INBOX,
-                                 .key = arena_copy(&request->arena, encoder_slice(key))};
-    return once;
-}
 
 /* ---- The message ---- */
 
@@ -78,8 +22,9 @@ static bool fits_attribute(struct slice value)
 static size_t write_attributes(const struct request *request, const struct inbox_options *inbox,
                                struct encoder *out)
 {
-    size_t bytes = 0;
-    for (uint32_t i = 0, count = 0; i < request->field_count && count < BOUND_ATTRIBUTES; i++) {
+    size_t bytes = request->query_text.length;
+    uint32_t count = original_keep_query(out, request->query_text);
+    for (uint32_t i = 0; i < request->field_count && count < BOUND_ATTRIBUTES; i++) {
         const struct head_field *field = &request->fields[i];
         if (field->name.length > BOUND_HEADER_NAME || !inbox_keeps_header(inbox, field->name) ||
             !fits_attribute(field->value))
@@ -93,9 +38,12 @@ static size_t write_attributes(const struct request *request, const struct inbox
 
 static void on_stored(struct request *request, const struct backend_result *result)
 {
+    static const struct inbox_options deleted;
+    const struct backend *backend = request_backend(request);
+    const struct topic *topic = backend->topic_find(backend->context, request->parameter);
     if (result->published.replayed)
         request_header(request, "idempotent-replayed", slice_text("true"));
-    request_send(request, 200, text_type);
+    inbox_answer_stored(request, topic != NULL ? &topic->options.inbox : &deleted);
 }
 
 /* Some senders repeat a request only after 5xx. */
@@ -120,7 +68,7 @@ void inbox_post(struct request *request)
     const struct backend_publish publish = {.topic = request->parameter,
                                             .messages = &message,
                                             .count = 1,
-                                            .idempotency = key_of(request, topic),
+                                            .idempotency = inbox_key(request, topic),
                                             .traceparent = publish_trace(request)};
     struct encoder *attributes = request_scratch(request);
     size_t bytes = write_attributes(request, &topic->options.inbox, attributes);

@@ -57,10 +57,34 @@ static void add_faults(struct request *request, const struct publisher_options *
     struct backend_fault faults[BACKEND_FAULTS_MAX];
     if (problem->status != 0 && problem->status != 400)
         return;
-    uint32_t count = backend->publisher_faults(backend->context, options, faults);
+    struct publisher_options marked = *options; /* It is not stored, so any level will do. */
+    limited_mark_publisher(caller_limited(&request->caller), FEATURE_LEVEL_KNOWN, NULL, &marked);
+    uint32_t count = backend->publisher_faults(backend->context, &marked, faults);
     for (uint32_t i = 0; i < count; i++)
         problem_element(problem, faults[i].field, faults[i].element,
                         fault_text(request, &faults[i]));
+}
+
+/* `given` has the options to look at. Customers are not told of an inbox. */
+static void advise_for_inbox(struct request *request, struct slice name,
+                             const struct publisher_options *options, uint64_t given,
+                             struct problem *problem)
+{
+    const struct backend *backend = request_backend(request);
+    if (problem->status != 0 || !limited_sees_sources(request->caller.role))
+        return;
+    const struct topic *topic = backend->topic_find(backend->context, name);
+    if (topic == NULL || topic->options.inbox.kind == INBOX_NONE)
+        return;
+    if (options->type == PUBLISHER_HTTP && options->body_format != BODY_ORIGINAL &&
+        option_is_in(given, publisher_option_find("body_format")))
+        problem_advise(problem, "body_format",
+                       "is not \"original\", so webhooks from the topic's inbox arrive as JSON, "
+                       "without the sender's headers and signature");
+    if (options->ordering == ORDERING_KEY)
+        problem_advise(
+            problem, "ordering",
+            "does not order webhooks from the topic's inbox, which have no key; \"strict\" does");
 }
 
 static void on_not_created(struct request *request, const struct backend_result *result)
@@ -84,6 +108,7 @@ void publisher_create(struct request *request)
     identity_check_topic(request, create.topic, &problem);
     identity_check_type(request, create.options.type, &problem);
     add_faults(request, &create.options, &problem);
+    advise_for_inbox(request, create.topic, &create.options, UINT64_MAX, &problem);
     if (request_failed(request, &problem))
         return;
     uint64_t ticket = request_wait(request, on_created);
@@ -111,6 +136,9 @@ static bool read_change(struct request *request, struct backend_publisher_change
     ret_change->if_match = entity_tag_condition(request, &problem);
     ret_change->id = id;
     add_faults(request, &ret_change->options, &problem);
+    const struct backend *backend = request_backend(request);
+    advise_for_inbox(request, backend->publisher_topic(backend->context, id), &ret_change->options,
+                     ret_change->given, &problem);
     return !request_failed(request, &problem);
 }
 

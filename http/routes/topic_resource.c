@@ -4,6 +4,7 @@
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
+#include "http/server/server_internal.h"
 
 /* `messages` does not count those that retention has removed. */
 static void write_members(struct json_writer *json, const struct topic *topic)
@@ -42,22 +43,25 @@ void topic_write(struct json_writer *json, const struct topic *topic)
     json_write_end(json, '}');
 }
 
-/* Writes a topic with its recovery and its current rate. Customers are not told where its messages come from: other topics may share the origin host. */
+/* Writes a topic with its recovery and its current rate. */
 static void write_live(struct json_writer *json, const struct backend_result *result,
-                       uint32_t index, enum role reader)
+                       uint32_t index, const struct request *request)
 {
+    enum role reader = request->caller.role;
     struct topic topic = result->topics.all[index];
-    bool recovers = result->topics.recoveries != NULL && reader != ROLE_SUBSCRIBE;
-    if (reader == ROLE_SUBSCRIBE) {
-        topic.options.origin_host = slice_of(NULL, 0);
-        topic.options.recovery_enabled = false;
-        topic.options.inbox = (struct inbox_options){0};
-    }
+    bool recovers = result->topics.recoveries != NULL && limited_sees_sources(reader);
+    limited_hide_topic(reader, &topic.options);
     json_write_begin(json, '{');
     write_members(json, &topic);
     if (result->topics.default_bytes != 0)
         json_member_u64(json, "default_backlog_bytes", result->topics.default_bytes);
     write_recovery(json, recovers ? &result->topics.recoveries[index] : NULL);
+    json_write_name(json, "inbox_requests");
+    if (topic.options.inbox.kind == INBOX_NONE || request->consistency == BACKEND_LOCAL)
+        json_write_null(json);
+    else
+        inbox_watch_write(&request->server->door.watch, topic.id, uv_now(request->server->loop),
+                          json);
     if (result->topics.published_per_second == NULL)
         json_member_null(json, "published_per_second");
     else
@@ -69,7 +73,7 @@ static void send_one(struct request *request, const struct backend_result *resul
 {
     char tag[ENTITY_TAG_SIZE];
     struct json_writer json = request_data_begin(request);
-    write_live(&json, result, 0, request->caller.role);
+    write_live(&json, result, 0, request);
     entity_tag_topic(&result->topics.all[0], tag);
     entity_tag_send(request, tag);
     request_data_send(request, &json, status);
@@ -105,7 +109,7 @@ static void on_list(struct request *request, const struct backend_result *result
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
         if (identity_has_topic(request, result->topics.all[i].options.name))
-            write_live(&json, result, i, request->caller.role);
+            write_live(&json, result, i, request);
     request_page_end(request, &json, 't',
                      count < result->topics.count ? result->topics.all[count - 1].id : 0);
 }

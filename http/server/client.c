@@ -89,8 +89,8 @@ static void send_now(struct request *request, int status, const char *type)
 
 static void send_answer(struct request *request, int status, const char *type)
 {
-    if (status >= 400 && !is_gone(request))
-        inbox_door_note_refusal(request, status);
+    if (request->is_webhook || !is_gone(request))
+        inbox_door_note_answer(request, status);
     if (is_gone(request) || !compression_begin(request, status, type, send_now))
         send_now(request, status, type);
 }

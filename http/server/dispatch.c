@@ -6,6 +6,7 @@
 #include "http/server/forward.h"
 #include "http/server/identity.h"
 #include "http/server/origin.h"
+#include "http/wire/header_list.h"
 
 /* A body without a content type counts as JSON, and the type of an empty body does not matter. */
 static bool type_is_json(const struct request *request)
@@ -63,12 +64,27 @@ void dispatch_admitted(struct request *request)
     call_handler(request);
 }
 
-/* Compressed bytes would be taken for the body itself. */
+static bool names_compression(struct slice list)
+{
+    static const char *const names[] = {"gzip", "x-gzip",   "deflate",    "br",
+                                        "zstd", "compress", "x-compress", "snappy"};
+    while (list.length > 0) {
+        struct slice coding = header_list_next(&list);
+        for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+            if (slice_is_word(coding, names[i]))
+                return true;
+    }
+    return false;
+}
+
+/* Compressed bytes would be taken for the body itself. Senders of webhooks put other things into the
+ * header, such as a charset. */
 static bool is_encoded(const struct request *request)
 {
     struct slice coding;
     return request->body.length > 0 && request_find_header(request, "content-encoding", &coding) &&
-           !slice_equal_ignoring_case(coding, slice_text("identity"));
+           (request->route->traits & ROUTE_INBOX ? names_compression(coding)
+                                                 : !slice_is_word(coding, "identity"));
 }
 
 /* The header tells the client what to send instead (RFC 9110, section 12.5.3). */
@@ -143,7 +159,7 @@ void dispatch(struct request *request)
             run(request, match.route);
         return;
     case ROUTER_METHOD:
-        if (cors_preflight(request))
+        if (cors_preflight(request) || inbox_door_answer_check(request))
             return;
         request_header(request, "allow", arena_copy(&request->arena, slice_text(match.allow)));
         request_refuse(request, 405, "method_not_allowed", "This path does not allow that method.");

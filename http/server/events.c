@@ -278,15 +278,14 @@ static bool has_room(const struct request *request)
     const struct events *events = &request->server->events;
     const struct event_stream *stream;
     uint32_t customers = 0, own = 0;
-    if (request->caller.role == ROLE_SUBSCRIBE) {
+    if (limited_has_share(request->caller.role)) {
         LIST_FOREACH(stream, &events->streams, link)
         {
-            customers += stream->request->caller.role == ROLE_SUBSCRIBE;
+            customers += limited_has_share(stream->request->caller.role);
             own += slice_equal(stream->request->caller.name, request->caller.name);
         }
     }
-    return events->stream_count < BOUND_EVENT_STREAMS && customers < BOUND_CUSTOMER_STREAMS &&
-           own < BOUND_CUSTOMER_STREAMS_EACH;
+    return events->stream_count < BOUND_EVENT_STREAMS && limited_admits_stream(customers, own);
 }
 
 void events_get(struct request *request)

@@ -75,8 +75,14 @@ static void on_answer(struct request *request, const struct backend_result *resu
         return;
     }
     /* The node that got the request does not lead any more, or not yet. */
-    if (status == 503 && park_request(request))
+    if ((status == 503 && park_request(request)) ||
+        (status == 504 && inbox_door_try_again(request)))
         return;
+    if (status == 503 && request->is_in_doubt) {
+        request->header_count = 0;
+        request_fail_result(request, &(struct backend_result){.code = ERR_UNAVAILABLE});
+        return;
+    }
     request->answer.length = 0;
     encoder_bytes(&request->answer, body);
     request_send(request, status, (const char *)type.data);

@@ -242,7 +242,7 @@ bool identity_is_still_valid(struct request *request)
 
 bool identity_has_topic(const struct request *request, struct slice topic)
 {
-    return request->caller.topics.length == 0 || text_list_has(request->caller.topics, topic);
+    return limited_has_topic(request->caller.topics, topic);
 }
 
 void identity_check_topic(const struct request *request, struct slice topic,
@@ -254,31 +254,29 @@ void identity_check_topic(const struct request *request, struct slice topic,
 
 /* ---- Types of publishers ---- */
 
-/* `types` has the bit 1 << type for each. */
+static void forbid(struct problem *problem, const char *reason)
+{
+    if (reason != NULL)
+        problem_set(problem, 403, "forbidden", reason);
+}
+
 static void check_types(const struct request *request, uint32_t types, struct problem *problem)
 {
-    if (request->caller.role == ROLE_SUBSCRIBE && request->route->right != RIGHT_WATCH &&
-        (types & ~(1u << PUBLISHER_HTTP)) != 0)
-        problem_set(problem, 403, "forbidden",
-                    "The role subscribe may do this only for a publisher of type http.");
+    if (request->route->right != RIGHT_WATCH)
+        forbid(problem, limited_publisher_use(caller_limited(&request->caller), types));
 }
 
 void identity_check_type(const struct request *request, enum publisher_type type,
                          struct problem *problem)
 {
-    if (request->caller.topics.length > 0 && type == PUBLISHER_PUBSUB)
-        problem_set(problem, 403, "forbidden",
-                    "A publisher of type pubsub uses the node's own credentials: this needs a "
-                    "token that is not limited to topics.");
-    else
-        check_types(request, 1u << type, problem);
+    forbid(problem, limited_publisher_creation(caller_limited(&request->caller), type));
 }
 
 void identity_check_delivery(const struct request *request, uint32_t publisher_id,
                              struct problem *problem)
 {
     const struct backend *backend = request_backend(request);
-    if (request->caller.role == ROLE_SUBSCRIBE)
+    if (caller_limited(&request->caller) != 0)
         check_types(request,
                     backend->publisher_types(backend->context, request->topic, publisher_id),
                     problem);

@@ -13,10 +13,8 @@
  *     admin         x       x     x        x         x       x
  *
  * A token may be limited to topics. Naming another topic then gets 403, whether it exists or not.
- * An id that belongs to another topic gets 404, and lists leave other topics out. Such a token does not
- * make publishers of Pub/Sub send, because they use the node's own account; and the role subscribe
- * acts only on publishers of type http. src/api/service_limited.c has the rules that need the stored
- * options.
+ * An id that belongs to another topic gets 404, and lists leave other topics out.
+ * http/rules/limited.h has all rules for such a token.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_IDENTITY_H
 #define POSTOFFICE_HTTP_IDENTITY_H

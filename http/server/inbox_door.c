@@ -4,9 +4,9 @@
 #include "base/endpoint.h"
 #include "base/json_pointer.h"
 #include "base/turn.h"
-#include "base/utf8.h"
-#include "http/json/inbox_scheme.h"
 #include "http/server/identity.h"
+#include "http/server/inbox_checks.h"
+#include "http/server/inbox_parts.h"
 #include "http/server/server_internal.h"
 
 #include <stdlib.h>
@@ -114,12 +114,9 @@ static const struct topic *inbox_of_path(struct request *request)
     return find_inbox(request, name);
 }
 
-void inbox_door_note_refusal(struct request *request, int status)
+static void list_refusal(struct request *request, const struct topic *topic, int status)
 {
-    const struct topic *topic = inbox_of_path(request);
     struct encoder names = {0};
-    if (topic == NULL)
-        return;
     for (uint32_t i = 0; i < request->field_count; i++) {
         if (request->fields[i].name.length > BOUND_HEADER_NAME)
             continue;
@@ -137,24 +134,82 @@ void inbox_door_note_refusal(struct request *request, int status)
     encoder_close(&names);
 }
 
-/* ---- Tokens ---- */
+/* ---- Counting ---- */
 
-/* Senders add parameters of their own. Without `token` the result has no data. */
-static struct slice token_of_query(struct request *request)
+/* A body that is too large is not hashed, and may not have arrived, so only a token can prove it. */
+static bool resembles_sender(struct request *request, const struct inbox_options *inbox, int status)
 {
-    struct slice query = request->query_text, token;
-    while (query.length > 0) {
-        struct slice value = slice_take_until(&query, '&');
-        if (slice_take_prefix(&value, "token=") && value.length <= BOUND_TOKEN_HEADER &&
-            percent_decode(value, &request->arena, &token))
-            return token;
+    if (request->is_webhook)
+        return true;
+    if (inbox->kind == INBOX_TOKEN) {
+        struct slice token = inbox_token(request, inbox);
+        return status == 413
+                   ? identity_knows_sender(request, token)
+                   : token.data != NULL || request_find_header(request, "authorization", &token);
     }
-    return slice_of(NULL, 0);
+    for (uint32_t i = 0; i < request->field_count; i++)
+        if (inbox_is_senders_header(inbox, request->fields[i].name))
+            return true;
+    return false;
 }
 
-static bool admit_token(struct request *request)
+static enum inbox_result result_of(const struct request *request, int status)
 {
-    struct slice token = token_of_query(request);
+    switch (status) {
+    case 200:
+        for (uint32_t i = 0; i < request->header_count; i++)
+            if (strcmp(request->headers[i].name, "idempotent-replayed") == 0)
+                return INBOX_REPEATED;
+        return INBOX_STORED;
+    case 401:
+    case 403:
+        return INBOX_UNAUTHORIZED;
+    case 413:
+        return INBOX_TOO_LARGE;
+    case 507:
+        return INBOX_FULL;
+    default:
+        return status >= 500 ? INBOX_UNAVAILABLE : INBOX_BAD_REQUEST;
+    }
+}
+
+void inbox_door_note_answer(struct request *request, int status)
+{
+    const struct topic *topic = request->is_webhook ? find_inbox(request, request->parameter)
+                                : status >= 400     ? inbox_of_path(request)
+                                                    : NULL;
+    if (topic == NULL)
+        return;
+    if (status >= 400)
+        list_refusal(request, topic, status);
+    inbox_watch_count(&request->server->door.watch, topic, result_of(request, status),
+                      resembles_sender(request, &topic->options.inbox, status),
+                      uv_now(request->server->loop));
+}
+
+/* ---- Other methods, and the next leader ---- */
+
+bool inbox_door_answer_check(struct request *request)
+{
+    const struct topic *topic = inbox_of_path(request);
+    return topic != NULL && inbox_answer_open_check(request, &topic->options.inbox);
+}
+
+bool inbox_door_try_again(struct request *request)
+{
+    const struct topic *topic =
+        request->is_webhook ? find_inbox(request, request->parameter) : NULL;
+    if (topic == NULL || inbox_key(request, topic) == NULL)
+        return false;
+    request->is_in_doubt = true;
+    return park_request(request);
+}
+
+/* ---- Tokens ---- */
+
+static bool admit_token(struct request *request, const struct inbox_options *inbox)
+{
+    struct slice token = inbox_token(request, inbox);
     if (is_current(request) || identity_knows_sender(request, token))
         return identity_admit_sender(request, token);
     fail_as_behind(request);
@@ -166,8 +221,7 @@ static bool admit_token(struct request *request)
 static bool admit_signature(struct request *request, const struct inbox_options *inbox)
 {
     struct inbox_door *door = &request->server->door;
-    const struct inbox_request signed_parts = {request->fields, request->field_count,
-                                               request->body};
+    const struct inbox_request signed_parts = inbox_request_of(request);
     if (door->verifier == NULL)
         door->verifier = inbox_verifier_new();
     uint64_t began_us = clock_us();
@@ -184,36 +238,18 @@ static bool admit_signature(struct request *request, const struct inbox_options 
     return false;
 }
 
-struct slice inbox_text_at(struct request *request, struct slice pointer)
-{
-    struct json_token *tokens;
-    struct json_value value;
-    struct slice text;
-    uint32_t count;
-    if (json_pointer_split(pointer, &request->arena, BOUND_FILTER_DEPTH, &tokens, &count) != 0 ||
-        !json_pointer_find(utf8_without_mark(request->body), tokens, count, &value))
-        return slice_of(NULL, 0);
-    if (value.kind == KIND_STRING && json_value_text(&value, &request->arena, &text) == 0)
-        return text;
-    return value.kind == KIND_NUMBER ? value.span : slice_of(NULL, 0);
-}
-
-/* Answers Slack's check of the URL. Returns false if the request is something else. */
-static bool answer_challenge(struct request *request)
-{
-    if (!slice_is(inbox_text_at(request, slice_text("/type")), "url_verification"))
-        return false;
-    encoder_bytes(&request->answer, inbox_text_at(request, slice_text("/challenge")));
-    request_send(request, 200, "text/plain; charset=utf-8");
-    return true;
-}
-
 static void admit(struct request *request, const struct inbox_options *inbox)
 {
-    if (inbox->kind == INBOX_TOKEN ? !admit_token(request) : !admit_signature(request, inbox))
+    if (inbox->kind == INBOX_TOKEN ? !admit_token(request, inbox)
+                                   : !admit_signature(request, inbox))
         return;
-    request->query_text = slice_of(NULL, 0); /* A token stays at this node. */
-    if (inbox->kind != INBOX_SLACK || !answer_challenge(request))
+    if (inbox_answer_signed_check(request, inbox))
+        return;
+    inbox_remove_tokens(request, inbox);
+    request->is_webhook = true;
+    if (request->query_text.length > BOUND_INBOX_QUERY)
+        fail(request, 413, "too_large", "The query is longer than 8,000 bytes.");
+    else
         request->server->door.admitted(request);
 }
 
@@ -290,7 +326,7 @@ void inbox_door_enter(struct request *request)
     struct inbox_door *door = &request->server->door;
     struct inbox_line *line = request->body.length <= SMALL_BODY ? &door->small : &door->large;
     const struct topic *topic = inbox_door_topic(request);
-    if (topic == NULL)
+    if (topic == NULL || inbox_answer_open_check(request, &topic->options.inbox))
         return;
     if (request->body.length > request_limits(request)->message_bytes_max)
         fail(request, 413, "too_large",
@@ -318,6 +354,7 @@ void inbox_door_close(struct inbox_door *door)
 {
     while (take_next(door) != 0)
         continue;
+    inbox_watch_close(&door->watch);
     inbox_refusals_close(&door->refusals);
     inbox_verifier_free(door->verifier);
     door->verifier = NULL;

@@ -9,6 +9,7 @@
 #define POSTOFFICE_HTTP_INBOX_DOOR_H
 
 #include "http/server/inbox_refusals.h"
+#include "http/server/inbox_watch.h"
 #include "http/server/request.h"
 
 #include <uv.h>
@@ -27,6 +28,7 @@ struct inbox_door {
     struct inbox_line small, large;
     int64_t small_lead; /* While both wait, the small ones have had so many bytes more. */
     struct inbox_refusals refusals;
+    struct inbox_watch watch;
 };
 
 void inbox_door_init(struct inbox_door *door, uv_loop_t *loop,
@@ -43,10 +45,14 @@ const struct topic *inbox_door_topic(struct request *request);
 
 /* Returns whether the path is below /in, where anybody may send anything. */
 bool inbox_door_has_path(const struct request *request);
-/* Notes the refusal in request->answer, if the request was for an inbox. */
-void inbox_door_note_refusal(struct request *request, int status);
+/* Counts the answer, and lists a refusal, if the request was for an inbox. */
+void inbox_door_note_answer(struct request *request, int status);
 
-/* Returns the string or number at a JSON pointer into the body; empty: there is none. */
-struct slice inbox_text_at(struct request *request, struct slice pointer);
+/* Takes a request with another method than POST. Returns whether it was a check of an inbox's URL,
+ * and is answered. */
+bool inbox_door_answer_check(struct request *request);
+/* Takes a request with an unknown outcome. Returns whether it waits for the next leader, as a webhook
+ * with an id does: its sender may not repeat it, and the id keeps it from being stored twice. */
+bool inbox_door_try_again(struct request *request);
 
 #endif

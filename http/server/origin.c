@@ -73,7 +73,8 @@ bool origin_admit(struct request *request)
     if (request->forwarded || (request->route->right == RIGHT_NONE && !changes(request)))
         return true;
     bool named = request_find_header(request, "host", &host);
-    if (changes(request))
+    /* An inbox takes no cookie and no anonymous caller, so a page gains nothing there. */
+    if (changes(request) && !(request->route->traits & ROUTE_INBOX))
         fault = find_fault(request, named ? host : slice_of(NULL, 0));
     if (!named && !request->old) /* RFC 9112, section 3.2. */
         request_refuse(request, 400, "bad_request", "The header Host is missing.");

@@ -87,6 +87,7 @@ void request_write_server_metrics(struct request *request)
 {
     const struct http_server *server = request->server;
     struct encoder *out = &request->answer;
+    inbox_watch_write_metrics(&server->door.watch, uv_now(server->loop), out);
     traffic_write(&server->traffic, out);
     encoder_print(
         out,
@@ -169,6 +170,13 @@ static const char *not_found_detail(struct request *request, const struct proble
 
 void request_fail(struct request *request, const struct problem *problem)
 {
+    static const struct problem doubt = {
+        .status = 504,
+        .code = "unknown_outcome",
+        .detail =
+            "The leader failed and no other took over in time: the request may have been stored."};
+    if (request->is_in_doubt && problem->status == 503)
+        problem = &doubt;
     struct problem told = *problem;
     told.detail = not_found_detail(request, problem);
     keep_refusal(request, problem);
@@ -260,8 +268,7 @@ uint64_t request_wait(struct request *request, request_finish finish)
     const struct backend *backend = request_backend(request);
     const struct author author = {.who = request->caller.name,
                                   .request_id = request->id,
-                                  .limited =
-                                      request->caller.topics.length > 0 ? request->caller.role : 0};
+                                  .limited = caller_limited(&request->caller)};
     if (backend->asked_by != NULL)
         backend->asked_by(backend->context, &author);
     request->finish = finish;

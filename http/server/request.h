@@ -79,6 +79,8 @@ struct request {
     request_finish finish;
     request_finish fail; /* It takes a result with an error; NULL: the usual answer is sent. */
     bool keyed;          /* The request has an idempotency key. */
+    bool is_webhook;     /* An inbox has admitted it. */
+    bool is_in_doubt;    /* An earlier leader may have stored it, so 503 would be untrue. */
     void *held;          /* The handler's callbacks keep their own state here. */
     struct arena arena;  /* It is emptied for each retry. */
     struct arena kept;   /* It holds what was set before the handler ran. */

@@ -54,6 +54,8 @@ void http_server_done(void *context, const struct backend_result *given)
         return;
     if (result.code == ERR_UNAVAILABLE && (refuse_if_removed(request) || park_request(request)))
         return;
+    if (result.code == ERR_UNKNOWN_OUTCOME && inbox_door_try_again(request))
+        return;
     (request->fail != NULL ? request->fail : request_fail_result)(request, &result);
 }
 
@@ -65,6 +67,11 @@ void http_server_take_refusals(struct http_server *server, struct encoder *out)
 void http_server_add_refusals(struct http_server *server, struct slice news)
 {
     inbox_refusals_add_news(&server->door.refusals, news);
+}
+
+struct inbox_watch *http_server_inbox_watch(struct http_server *server)
+{
+    return &server->door.watch;
 }
 
 /* ---- Clients ---- */
@@ -213,6 +220,8 @@ static struct http_server *server_new(uv_loop_t *loop, const struct http_options
     events_init(&server->events, options->heartbeat_ms == 0 ? HEARTBEAT_MS : options->heartbeat_ms);
     park_init(&server->park, loop, options->leader_wait_ms, dispatch, dispatch_again);
     inbox_door_init(&server->door, loop, dispatch_admitted);
+    server->door.watch =
+        (struct inbox_watch){.find = backend->topic_by_id, .context = backend->context};
     traffic_init(&server->traffic, options->routes);
     ticket_table_init(&server->tickets, server->requests_max + SPARE_REQUESTS + FORWARDED_MAX);
     if (getrandom(&server->id_seed, sizeof server->id_seed, 0) < 0)

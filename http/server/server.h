@@ -66,6 +66,8 @@ void http_server_serve(struct http_server *server, struct slice request, http_se
  * in on another member. */
 void http_server_take_refusals(struct http_server *server, struct encoder *out);
 void http_server_add_refusals(struct http_server *server, struct slice news);
+/* Returns the counts of its inboxes (inbox_watch.h), whose times are those of uv_now(). */
+struct inbox_watch *http_server_inbox_watch(struct http_server *server);
 
 /* Sends an event to the clients of GET /api/events. The texts are copied. */
 void http_server_event(struct http_server *server, const struct backend_event *event);

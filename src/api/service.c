@@ -81,6 +81,17 @@ void service_attach(struct service *service, backend_done done, void *context)
     service->done_context = context;
 }
 
+static const struct topic *topic_by_id(void *context, uint32_t id)
+{
+    const struct service *service = context;
+    return catalog_topic(service->parts.catalog, id);
+}
+
+static uint32_t next_level(void *context)
+{
+    return service_next_level(context);
+}
+
 struct backend service_backend(struct service *service)
 {
     return (struct backend){
@@ -96,6 +107,8 @@ struct backend service_backend(struct service *service)
         .topic_get = service_topic_get,
         .topic_change = service_topic_change,
         .topic_delete = service_topic_delete,
+        .topic_by_id = topic_by_id,
+        .level = next_level,
         .publisher_faults = service_publisher_faults,
         .publisher_create = service_publisher_create,
         .publisher_list = service_publisher_list,

@@ -5,6 +5,7 @@
 #define POSTOFFICE_API_SERVICE_H
 
 #include "http/json/backend.h"
+#include "http/server/inbox_watch.h"
 #include "src/access/session.h"
 #include "src/access/token_book.h"
 #include "src/api/backups.h"
@@ -70,6 +71,9 @@ void service_free(struct service *service); /* NULL is fine. */
 
 /* Returns the table for http_server_open(). */
 struct backend service_backend(struct service *service);
+
+/* Logs an inbox's trouble, and makes a notice of it. The context is the service. */
+inbox_report service_report_inbox;
 
 /* Answers requests that have waited for other members. Call it once a turn of the loop. */
 void service_turn(struct service *service);

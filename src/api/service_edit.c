@@ -23,6 +23,7 @@
 #include "http/routes/entity_tag.h"
 #include "src/targets/link_target.h"
 #include "src/targets/signature.h"
+#include "storage/model/feature_level.h"
 
 #include <stdlib.h>
 
@@ -173,6 +174,16 @@ static void propose_topic(struct service_edit *edit, const struct topic *topic,
                           struct command_topic_update *update)
 {
     struct encoder names = {0};
+    struct inbox_options *inbox = &update->options.inbox;
+    if (edit->topic.refuses_replaced && !edit->topic.compares &&
+        inbox_secret_was_replaced(&topic->options.inbox, inbox->secret)) {
+        refuse(edit, ERR_INVALID, "inbox_secret",
+               "was replaced, and may have leaked: give the current one, or bring this one back "
+               "with `postoffice topic change'");
+        return;
+    }
+    if (service_next_level(edit->service) >= FEATURE_LEVEL_SENDERS)
+        inbox_secret_note_replaced(inbox, &topic->options.inbox, &edit->texts);
     options_list_changes(&names, &topic_option_table, &topic->options, &update->options);
     if (edit->topic.compares) {
         answer_comparison(edit, &names);
@@ -201,8 +212,9 @@ static void start_topic(struct service_edit *edit)
     if (is_stale(edit, tag))
         return;
     if (edit->kind == EDIT_TOPIC_DELETION) {
-        if (is_forbidden(
-                edit, service_limited_topic(edit->service, &edit->author, &topic->options, NULL)))
+        if (is_forbidden(edit, limited_topic_change(edit->author.limited,
+                                                    edit->service->parts.topic_bytes_max,
+                                                    &topic->options, NULL)))
             return;
         struct command_topic_delete deletion = {.topic_id = edit->id, .force = edit->force};
         command_topic_delete_encode(begin_proposal(edit), clock_wall_ms(), &deletion);
@@ -224,13 +236,15 @@ static void start_topic(struct service_edit *edit)
         refuse(edit, ERR_INVALID, field, detail);
         return;
     }
-    if (is_forbidden(edit, service_limited_topic(edit->service, &edit->author, &topic->options,
-                                                 &update.options)))
+    if (is_forbidden(edit, limited_topic_change(edit->author.limited,
+                                                edit->service->parts.topic_bytes_max,
+                                                &topic->options, &update.options)))
         return;
     if (option_is_in(given, topic_option_find("max_backlog_bytes")) ||
         option_is_in(given, topic_option_find("max_publishers")))
-        update.options.limits_are_own =
-            service_limits_are_own(edit->service, &edit->author, &topic->options, &update.options);
+        update.options.limits_are_own = limited_owns_limits(
+            edit->author.limited, service_next_level(edit->service),
+            edit->service->parts.topic_bytes_max, &topic->options, &update.options);
     propose_topic(edit, topic, &update);
 }
 
@@ -302,9 +316,7 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
     if (field == NULL)
         field = publisher_secrets_keep(options, &publisher->options, edit->publisher.given,
                                        &edit->texts, &detail);
-    /* The path of a link names a topic, which need not be one of the author's. */
-    if (field == NULL && (edit->author.limited == ROLE_SUBSCRIBE ||
-                          (edit->author.limited != 0 && options->type == PUBLISHER_LINK))) {
+    if (field == NULL && !limited_moves_credentials(edit->author.limited, options->type)) {
         field = publisher_secrets_moved(options, &publisher->options, edit->publisher.given,
                                         edit->publisher.options.headers);
         detail = "must be given again, or removed with null: this token "
@@ -314,8 +326,11 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
         refuse(edit, ERR_INVALID, field, detail);
         return false;
     }
-    if (is_forbidden(edit, service_limited_publisher(&edit->author, &publisher->options, options)))
+    if (is_forbidden(edit,
+                     limited_publisher_change(edit->author.limited, &publisher->options, options)))
         return false;
+    limited_mark_publisher(edit->author.limited, service_next_level(service), &publisher->options,
+                           options);
     field = service_publisher_too_new(service, options, &detail);
     if (field != NULL) {
         refuse(edit, service_level_code(service), field, detail);

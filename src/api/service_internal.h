@@ -10,9 +10,7 @@
 #include "src/replication/sync_time.h"
 #include "storage/search/search.h"
 
-/* A test lasts as long as its target likes. So the role subscribe gets half of the tests that can run at
- * once, and a few for each topic. */
-enum { CUSTOMER_TESTS = 8, CUSTOMER_TESTS_A_TOPIC = 2 };
+/* A customer's test in progress. Customers get half of those that can run at once. */
 struct customer_test {
     uint64_t ticket;
     uint32_t topic_id; /* 0: the slot is free. */
@@ -229,21 +227,6 @@ uint32_t service_publisher_types(void *context, struct slice name, uint32_t publ
 bool service_recognize(void *context, const struct backend_caller *caller);
 void service_topic_of(void *context, uint64_t ticket, enum backend_consistency consistency,
                       enum backend_resource resource, uint64_t id);
-/* service_limited.c: returns `limits_are_own` for a topic whose limits this author sets. `old` is NULL
- * for a new topic. */
-bool service_limits_are_own(const struct service *service, const struct author *author,
-                            const struct topic_options *old, const struct topic_options *new);
-/* Each of the following returns why this author is refused, or NULL. */
-/* `old` is NULL for a new topic, and `new` for one that is deleted. */
-const char *service_limited_topic(const struct service *service, const struct author *author,
-                                  const struct topic_options *old, const struct topic_options *new);
-/* `old` is NULL for a new publisher. */
-const char *service_limited_publisher(const struct author *author,
-                                      const struct publisher_options *old,
-                                      const struct publisher_options *new);
-/* Is about one more publisher of the topic. */
-const char *service_limited_count(const struct service *service, const struct author *author,
-                                  const struct topic *topic);
 /* service_session.c */
 bool service_session_make(void *context, struct slice token, char ret_text[BACKEND_SESSION_SIZE]);
 bool service_session_caller(void *context, struct slice session, struct backend_caller *ret_caller);

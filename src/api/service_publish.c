@@ -170,6 +170,15 @@ static void on_notice_published(void *context, uint64_t token, int code, uint64_
                  FIELD_TEXT("error", error_text(result->code)));
 }
 
+void service_report_inbox(void *context, const struct topic *topic, enum inbox_trouble trouble)
+{
+    struct service *service = context;
+    LOG_WARN("http", "an inbox refuses webhooks; `postoffice topic refusals' says why",
+             FIELD_SLICE("topic", topic->options.name),
+             FIELD_TEXT("cause", inbox_trouble_text(trouble)));
+    notices_inbox(service->parts.notices, topic->id, trouble == TROUBLE_TOO_LARGE, clock_wall_ms());
+}
+
 void service_publish_notices(struct service *service)
 {
     struct backend_status status;

@@ -49,11 +49,13 @@ static void add_fault(void *context, const char *field, struct slice element, co
 }
 
 static void add_forbidden(struct fault_list *list, const char *field, const struct service *service,
-                          struct slice url)
+                          struct slice url, bool is_customers)
 {
     static const struct slice whole = {0};
     uint32_t count = list->count;
-    add_fault(list, field, whole, address_policy_refuses_url(service->parts.policy, url));
+    add_fault(list, field, whole,
+              (is_customers ? address_policy_refuses_customer_url
+                            : address_policy_refuses_url)(service->parts.policy, url));
     if (list->count > count)
         list->faults[count].forbidden = true;
 }
@@ -78,9 +80,10 @@ uint32_t service_publisher_faults(void *context, const struct publisher_options 
     if (options->target.length > 0 && options->type == PUBLISHER_PUBSUB)
         add_fault(&list, "target", whole, project_fault(service, options->target));
     else if (options->target.length > 0)
-        add_forbidden(&list, "target", service, options->target);
+        add_forbidden(&list, "target", service, options->target, options->url_is_customers);
     if (options->oauth_token_url.length > 0)
-        add_forbidden(&list, "oauth_token_url", service, options->oauth_token_url);
+        add_forbidden(&list, "oauth_token_url", service, options->oauth_token_url,
+                      options->url_is_customers);
     publisher_rule_check(options, add_fault, &list);
     return list.count;
 }
@@ -140,6 +143,18 @@ static void name_project(const struct service *service, struct encoder *name, st
     *target = encoder_slice(name);
 }
 
+static bool has_room(const struct service *service, const struct topic *topic)
+{
+    uint32_t most = limited_publishers_max(service->author.limited, &topic->options);
+    if (most == 0)
+        return true;
+    uint32_t count = service_creations(service, topic->id);
+    const struct catalog_publisher *each = NULL;
+    while ((each = catalog_next_of_topic(service->parts.catalog, topic->id, each)) != NULL)
+        count++;
+    return count < most;
+}
+
 static void create(struct service *service, uint64_t ticket,
                    const struct backend_publisher_create *request)
 {
@@ -154,11 +169,11 @@ static void create(struct service *service, uint64_t ticket,
                                                  &request->options, 0) != NULL) {
         rc = ERR_EXISTS;
         field = "target";
-    } else if (rc == 0 && (detail = service_limited_publisher(&service->author, NULL,
-                                                              &request->options)) != NULL) {
+    } else if (rc == 0 && (detail = limited_publisher_change(service->author.limited, NULL,
+                                                             &request->options)) != NULL) {
         rc = ERR_FORBIDDEN;
-    } else if (rc == 0 &&
-               (detail = service_limited_count(service, &service->author, topic)) != NULL) {
+    } else if (rc == 0 && !has_room(service, topic)) {
+        detail = "The topic has as many publishers as it may (max_publishers): delete one first.";
         rc = ERR_CONFLICT;
         field = "topic";
     }
@@ -170,6 +185,8 @@ static void create(struct service *service, uint64_t ticket,
                                               .from_now = request->from_now,
                                               .paused = !request->active,
                                               .options = request->options};
+    limited_mark_publisher(service->author.limited, service_next_level(service), NULL,
+                           &create.options);
     service_publisher_propose(service, ticket, &create);
 }
 
@@ -219,7 +236,7 @@ static bool begin_test(struct service *service, uint64_t ticket, uint32_t publis
     const struct catalog_publisher *known = catalog_publisher(service->parts.catalog, publisher_id);
     struct customer_test *free_slot = NULL;
     uint32_t own = 0;
-    if (service->author.limited != ROLE_SUBSCRIBE || known == NULL)
+    if (!limited_has_share(service->author.limited) || known == NULL)
         return true;
     for (uint32_t i = 0; i < CUSTOMER_TESTS; i++) {
         own += service->customer_tests[i].topic_id == known->publisher.topic_id;
@@ -256,7 +273,10 @@ void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
     struct service *service = context;
     int rc = ERR_BUSY;
     if (begin_test(service, ticket, id))
-        rc = dispatcher_test(service->parts.dispatcher, id, message, on_tested, service, ticket);
+        rc = dispatcher_test(
+            service->parts.dispatcher, id, message,
+            limited_has_share(service->author.limited) ? CUSTOMER_TEST_SECONDS * 1000u : 0,
+            on_tested, service, ticket);
     if (rc == 0)
         return;
     end_test(service, ticket);

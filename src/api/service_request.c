@@ -85,7 +85,8 @@ static void write_link(struct json_writer *json, const struct outgoing *outgoing
     arena_close(&arena);
 }
 
-static int make_request(struct service_read *read, const struct explain *facts, struct error *error)
+static int make_request(struct service_read *read, const struct explain *facts,
+                        const struct topic *topic, struct error *error)
 {
     const struct publisher *publisher = &facts->publisher.publisher;
     struct shared_message *shared = shared_message_new(facts->position, &facts->message);
@@ -96,6 +97,7 @@ static int make_request(struct service_read *read, const struct explain *facts, 
         .publisher_id = publisher->id,
         .options = &publisher->options,
         .topic = facts->topic,
+        .inbox = &topic->options.inbox,
         .shared = shared,
         .attempt = facts->delivery.attempts + 1,
         .replay_id = facts->delivery.state == DELIVERY_RETRYING ? facts->delivery.replay_id : 0,
@@ -104,8 +106,10 @@ static int make_request(struct service_read *read, const struct explain *facts, 
     char public_id[PUBLIC_ID_SIZE];
     struct outgoing outgoing = {0};
     struct encoder out = {0};
-    const struct outgoing_context context = {
-        .public_id = public_id, .now_ms = read->now_ms, .signer = signer_new()};
+    const struct outgoing_context context = {.public_id = public_id,
+                                             .now_ms = read->now_ms,
+                                             .signer = signer_new(),
+                                             .verifier = inbox_verifier_new()};
     public_id_format(public_id, read->id_space, facts->message.id);
     outgoing_make(&outgoing, &send, &context);
     struct json_writer json = json_writer_of(&out);
@@ -118,6 +122,7 @@ static int make_request(struct service_read *read, const struct explain *facts, 
     read->result.outgoing = arena_copy(&read->job.arena, encoder_slice(&out));
     encoder_close(&out);
     outgoing_close(&outgoing);
+    inbox_verifier_free(context.verifier);
     signer_free(context.signer);
     shared_message_unref(shared);
     return 0;
@@ -126,9 +131,12 @@ static int make_request(struct service_read *read, const struct explain *facts, 
 static int run_request(struct service_read *read, struct view *view, struct error *error)
 {
     struct explain facts;
+    struct topic topic;
     int rc = query_explain(view, read->id, read->publisher_id, read->now_ms, &read->job.arena,
                            &facts, error);
-    return rc == 0 ? make_request(read, &facts, error) : rc;
+    if (rc == 0)
+        rc = query_topic(view, facts.publisher.publisher.topic_id, &read->job.arena, &topic, error);
+    return rc == 0 ? make_request(read, &facts, &topic, error) : rc;
 }
 
 void service_message_request(void *context, uint64_t ticket, enum backend_consistency consistency,

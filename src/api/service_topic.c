@@ -78,12 +78,15 @@ void service_topic_create(void *context, uint64_t ticket, const struct topic_opt
         service_refuse(service, ticket, service_level_code(service), field, detail);
         return;
     }
-    detail = service_limited_topic(service, &service->author, NULL, &options);
+    detail = limited_topic_change(service->author.limited, service->parts.topic_bytes_max, NULL,
+                                  &options);
     if (detail != NULL) {
         service_refuse(service, ticket, ERR_FORBIDDEN, NULL, detail);
         return;
     }
-    options.limits_are_own = service_limits_are_own(service, &service->author, NULL, &options);
+    options.limits_are_own =
+        limited_owns_limits(service->author.limited, service_next_level(service),
+                            service->parts.topic_bytes_max, NULL, &options);
     command_topic_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(), &options);
     service_propose(service, on_created, ticket);
 }

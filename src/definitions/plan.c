@@ -194,6 +194,23 @@ static void add_credentials(const struct planner *planner, const struct definiti
     }
 }
 
+/* Takes over all texts and values. */
+static struct change *add_patch(struct planner *planner, char *subject, char *path, json_t *body,
+                                json_t *from, json_t *to)
+{
+    struct change *change = add(planner, CHANGE_OPTIONS);
+    change->subject = subject;
+    change->path = path;
+    change->method = "PATCH";
+    change->body = body;
+    change->from = from;
+    change->to = to;
+    change->resends_only = json_object_size(to) == 0;
+    change->has_masked = json_object_size(body) > json_object_size(to);
+    planner->plan->resends_only += change->resends_only;
+    return change;
+}
+
 static void add_options(struct planner *planner, const struct definition *wanted,
                         const json_t *shown, const char *const *fields, char *subject, char *path)
 {
@@ -221,16 +238,7 @@ static void add_options(struct planner *planner, const struct definition *wanted
         free(path);
         return;
     }
-    struct change *change = add(planner, CHANGE_OPTIONS);
-    change->subject = subject;
-    change->path = path;
-    change->method = "PATCH";
-    change->body = body;
-    change->from = from;
-    change->to = to;
-    change->resends_only = json_object_size(to) == 0;
-    change->has_masked = json_object_size(body) > json_object_size(to) || has_header_values(wanted);
-    planner->plan->resends_only += change->resends_only;
+    add_patch(planner, subject, path, body, from, to)->has_masked |= has_header_values(wanted);
 }
 
 void plan_take_comparison(struct plan *plan, size_t index, const json_t *names)
@@ -262,12 +270,36 @@ static char *topic_path(const char *name, const char *after)
     return print("/api/topics/%s%s", name, after);
 }
 
+/* The file's secret is always sent, and the node refuses one that was replaced. It goes alone, so
+ * that other changes pass, unless a new kind of inbox needs it. */
+static void change_topic(struct planner *planner, const struct definition *wanted,
+                         const json_t *shown)
+{
+    json_t *secret = json_object_get(wanted->body, "inbox_secret");
+    /* Nodes up to 0.4.0 know neither inbox_scope nor refuse_replaced_secret. */
+    bool is_guarded =
+        json_string_length(secret) > 0 && json_object_get(shown, "inbox_scope") != NULL;
+    bool goes_alone = is_guarded && is_up_to_date(planner, wanted, shown, "inbox");
+    struct definition others = *wanted;
+    others.body = json_copy(wanted->body);
+    if (goes_alone)
+        json_object_del(others.body, "inbox_secret");
+    add_options(planner, &others, shown, definition_topic_fields, print("topic %s", wanted->key),
+                topic_path(wanted->key, ""));
+    json_decref(others.body);
+    if (goes_alone)
+        add_patch(planner, print("topic %s", wanted->key), topic_path(wanted->key, ""),
+                  json_pack("{s:O}", "inbox_secret", secret), json_object(), json_object());
+    if (is_guarded)
+        json_object_set_new(planner->plan->changes[planner->plan->count - 1].body,
+                            "refuse_replaced_secret", json_true());
+}
+
 static void plan_topic(struct planner *planner, const struct definition *wanted,
                        const json_t *shown)
 {
     if (shown != NULL) {
-        add_options(planner, wanted, shown, definition_topic_fields, print("topic %s", wanted->key),
-                    topic_path(wanted->key, ""));
+        change_topic(planner, wanted, shown);
         return;
     }
     struct change *change = add(planner, CHANGE_CREATE);

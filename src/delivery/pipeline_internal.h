@@ -173,6 +173,7 @@ struct pipeline {
     struct {
         uint64_t probed_ms;    /* When the last probe failed; 0: not known. */
         bool probed_retry;     /* Its message had failed before. */
+        bool probed_aged;      /* Its message may have been refused for its age. */
         bool is_inherited;     /* The circuit was opened by an earlier leader. */
         uint32_t early_probes; /* Those that did not wait for the backoff. */
         uint64_t check_ms;     /* Of the next connection check; 0: none is planned. */
@@ -337,8 +338,8 @@ uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms);
 /* Opens the message that is the probe. */
 void outage_probe(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
 /* Notes a result, which may have opened or closed the circuit. */
-void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_open,
-                 uint64_t now_ms);
+void outage_note(struct pipeline *pipeline, const struct slot *slot, const struct attempt *attempt,
+                 bool was_open, uint64_t now_ms);
 /* Fills in the connection check that is due. */
 void outage_send_check(struct pipeline *pipeline, struct delivery_send *ret_send);
 void outage_check_ended(struct pipeline *pipeline, const struct target_result *result,

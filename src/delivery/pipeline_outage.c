@@ -14,6 +14,7 @@ enum {
     CHECK_MS_SPREAD = 4 * 1000,
     CHECK_TICK_MS = 250,    /* The checks of many publishers share a turn of the loop. */
     EARLY_PROBES_MAX = 128, /* In one outage: each leaves a record in the store. */
+    AGED_MS = 60 * 1000,    /* The strictest receivers refuse a webhook from this age on. */
 };
 
 static const struct attempt *cause_of(const struct pipeline *pipeline)
@@ -28,12 +29,25 @@ static void replan_inherited(struct pipeline *pipeline, uint64_t now_ms)
         pipeline_replan(pipeline, now_ms);
 }
 
-void outage_note(struct pipeline *pipeline, const struct slot *slot, bool was_open, uint64_t now_ms)
+/* A receiver may refuse a webhook for a time in it that the node cannot renew. Unless probes pass all
+ * such messages quickly, the new ones are too old as well when their turn comes. */
+static bool may_have_aged(const struct slot *slot, const struct attempt *attempt, uint64_t now_ms)
+{
+    return (attempt->status == 401 || attempt->status == 403) &&
+           slot->shared->message.encoding != ENCODING_NONE &&
+           slot->shared->message.received_ms + AGED_MS < now_ms;
+}
+
+void outage_note(struct pipeline *pipeline, const struct slot *slot, const struct attempt *attempt,
+                 bool was_open, uint64_t now_ms)
 {
     bool is_open = pipeline_in_outage(pipeline);
     if (is_open) {
         pipeline->outage.probed_ms = now_ms;
         pipeline->outage.probed_retry = slot->failed;
+        pipeline->outage.probed_aged = !slot->failed && may_have_aged(slot, attempt, now_ms);
+        if (pipeline->outage.probed_aged)
+            pipeline->outage.early_probes = 0;
         pipeline->outage.check_ms = 0;
     }
     if (is_open && !was_open) {
@@ -64,6 +78,8 @@ static void plan_early_probe(struct pipeline *pipeline, uint64_t now_ms)
     uint64_t at_ms = pipeline->outage.probed_ms + (pipeline->outage.probed_retry
                                                        ? BREAKER_FIRST_PROBE_MS
                                                        : backoff_ms_max(options->retry_seconds));
+    if (pipeline->outage.probed_aged)
+        at_ms = now_ms;
     if (!prefers_new(pipeline) || options->ordering == ORDERING_STRICT ||
         pipeline->feed.next > pipeline->feed.last_position ||
         pipeline->outage.early_probes >= EARLY_PROBES_MAX || pipeline->throttle.until_ms > at_ms ||

@@ -99,7 +99,7 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
     bool was_open = pipeline_in_outage(pipeline);
     enum verdict verdict = controller_judge(&pipeline->controller, &pipeline->options, &message,
                                             result, random_next(&pipeline->random), now_ms);
-    outage_note(pipeline, slot, was_open, now_ms);
+    outage_note(pipeline, slot, result->attempt, was_open, now_ms);
     if (verdict == VERDICT_SLOWER)
         throttled_rate_note(&pipeline->throttled, now_ms);
     if (result->hold_until_ms > now_ms && !pipeline->controller.waits_alone)

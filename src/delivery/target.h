@@ -20,6 +20,7 @@ struct delivery_send {
     bool doubt;         /* The target may have got the message before. */
     bool fresh;         /* Use a new connection. */
     bool test;          /* Not a message: a user tries the target. Epoch 0. */
+    uint32_t limit_ms;  /* A test over HTTP ends by then, whatever it waits for; 0: no limit. */
     /* Not a message: it finds out whether a connection can be made, and allows() then refuses it. */
     bool check;
     /* Ordered messages that must go in one request, which arrives whole or not at all. They are
@@ -31,6 +32,7 @@ struct delivery_send {
      * check. */
     const struct link_head *link;
     uint64_t id_space;
+    const struct inbox_options *inbox; /* Of its topic, borrowed; may be NULL. */
 };
 
 /* Returns the time-out of its request. A check is brief, since thousands may wait for silent

@@ -154,7 +154,8 @@ static void write_payload(struct encoder *out, const struct event *event, struct
     } else if (event->topic_id != 0) {
         snprintf(text, sizeof text, "Topic %.*s %s.", (int)topic.length, topic.data, event->text);
         json_member_text(&json, "topic", topic);
-        json_member_u64(&json, "limit_bytes", event->limit_bytes);
+        if (event->limit_bytes != 0)
+            json_member_u64(&json, "limit_bytes", event->limit_bytes);
     } else {
         snprintf(text, sizeof text, "Node %u %s.", event->node_id, event->text);
         json_member_u64(&json, "node", event->node_id);
@@ -385,6 +386,19 @@ void notices_apply(struct notices *notices, const struct applied *applied)
     default:
         break;
     }
+}
+
+/* ---- Inboxes ---- */
+
+void notices_inbox(struct notices *notices, uint32_t topic_id, bool for_size, uint64_t now_ms)
+{
+    report(notices,
+           &(struct event){.type = for_size ? "inbox.too_large" : "inbox.refusing",
+                           .text = for_size ? "has an inbox that has refused a webhook for its size"
+                                            : "has an inbox that refuses every webhook",
+                           .at_ms = now_ms,
+                           .occurrence = now_ms / HOUR_MS,
+                           .topic_id = topic_id});
 }
 
 /* ---- What only the leader watches ---- */

@@ -146,6 +146,11 @@ static void send_to_target(struct dispatcher *dispatcher, const struct delivery_
     struct delivery_send whole = *send;
     whole.id_space =
         id_space_of(&catalog_identity(dispatcher->parts.catalog)->id_spaces, UINT64_MAX);
+    if (send->options->body_format == BODY_ORIGINAL) {
+        const struct topic *topic =
+            catalog_topic(dispatcher->parts.catalog, send->shared->message.topic_id);
+        whole.inbox = topic != NULL ? &topic->options.inbox : NULL;
+    }
     target->send(target, &whole, public_id);
 }
 
@@ -259,7 +264,7 @@ static void port_random(void *context, uint8_t *bytes, size_t length)
 /* ---- Tests ---- */
 
 static void send_test(struct dispatcher *dispatcher, const struct publisher *publisher,
-                      struct shared_message *shared, uint32_t slot)
+                      struct shared_message *shared, uint32_t slot, uint32_t limit_ms)
 {
     char id[PUBLIC_ID_SIZE + sizeof "test_"];
     uint64_t chance;
@@ -275,13 +280,14 @@ static void send_test(struct dispatcher *dispatcher, const struct publisher *pub
         .attempt = 1,
         .fresh = true, /* There is no second one. */
         .test = true,
+        .limit_ms = limit_ms,
     };
     send_to_target(dispatcher, &send, id);
 }
 
 int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
-                    const struct message *message, dispatcher_tested done, void *context,
-                    uint64_t token)
+                    const struct message *message, uint32_t limit_ms, dispatcher_tested done,
+                    void *context, uint64_t token)
 {
     const struct catalog_publisher *known =
         catalog_publisher(dispatcher->parts.catalog, publisher_id);
@@ -301,7 +307,7 @@ int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
     if (shared == NULL)
         return ERR_NO_MEMORY;
     dispatcher->tests[slot] = (struct test){.done = done, .context = context, .token = token};
-    send_test(dispatcher, &known->publisher, shared, slot);
+    send_test(dispatcher, &known->publisher, shared, slot, limit_ms);
     shared_message_unref(shared);
     return 0;
 }

@@ -162,6 +162,8 @@ static void on_second(uv_timer_t *timer)
     free(flows);
     event_source_tick(node->events, clock_wall_ms(), writer_statistics(node->writer).backlog,
                       cluster.leader_id, cluster.term);
+    inbox_watch_tick(http_server_inbox_watch(node->http), uv_now(timer->loop), service_report_inbox,
+                     node->service);
     service_every_second(node->service, http_server_certificate_expires_s(node->http));
     proposer_expire(node->proposer, clock_ms());
     if (cluster.handed_index > node->handed_index)

@@ -68,6 +68,7 @@ struct settings {
     bool target_strict; /* --target-policy strict */
     struct setting_list cors_origins;
     struct setting_list target_allow; /* Addresses and ranges. */
+    struct setting_list customer_allow;
     struct setting_list target_deny;
     const char *target_ca;         /* A file; NULL: none. */
     const char *definitions;       /* The same. */

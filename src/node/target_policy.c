@@ -28,6 +28,9 @@ int target_policy_fill(const struct settings *settings, struct address_policy *r
                                       .loopback = settings_is_local(settings)};
     int rc = parse_ranges(&settings->target_allow, policy->allow, &policy->allow_count, error);
     if (rc == 0)
+        rc = parse_ranges(&settings->customer_allow, policy->customer_allow,
+                          &policy->customer_allow_count, error);
+    if (rc == 0)
         rc = parse_ranges(&settings->target_deny, policy->deny, &policy->deny_count, error);
     for (uint32_t i = 0; i < settings->listen.count; i++)
         add_own(policy, settings->listen.texts[i]);

@@ -3,10 +3,17 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "http/server/inbox_watch.h"
+#include "storage/model/feature_level.h"
 
 #include <stdlib.h>
 
-enum gateway_kind { GATEWAY_API = 1, GATEWAY_REPORT = 2, GATEWAY_REFUSALS = 3 };
+enum gateway_kind {
+    GATEWAY_API = 1,
+    GATEWAY_REPORT = 2,
+    GATEWAY_REFUSALS = 3,
+    GATEWAY_INBOX_COUNTS = 4
+};
 
 enum {
     /* Longer than a client waits: the leader answers, or its connection breaks. */
@@ -148,6 +155,10 @@ void gateway_requested(struct gateway *gateway, const struct cluster_call *asked
     } else if (asked->body.data[0] == GATEWAY_REFUSALS) {
         http_server_add_refusals(gateway->http, rest);
         acknowledge(gateway, asked);
+    } else if (asked->body.data[0] == GATEWAY_INBOX_COUNTS) {
+        inbox_watch_add_news(http_server_inbox_watch(gateway->http), rest,
+                             uv_now(gateway->timer.loop));
+        acknowledge(gateway, asked);
     } else if (asked->body.data[0] == GATEWAY_API) {
         struct serving *serving = memory_new(sizeof *serving);
         *serving = (struct serving){.gateway = gateway, .caller = asked->caller};
@@ -173,20 +184,27 @@ static struct buffer *make_report(const struct peer_report *report, uint32_t lev
     return body;
 }
 
-/* Only an inbox refuses, so all members know its feature level. */
-static void tell_refusals(struct gateway *gateway, const struct cluster_member *members,
-                          unsigned count)
+/* Sends the news to the members that know their feature level, and closes them. */
+static void tell(struct gateway *gateway, const struct cluster_member *members, unsigned count,
+                 enum gateway_kind kind, uint32_t level, struct encoder *news)
 {
-    struct encoder news = {0};
-    http_server_take_refusals(gateway->http, &news);
-    struct buffer *body =
-        news.length == 0 ? NULL : make_body(GATEWAY_REFUSALS, encoder_slice(&news));
+    struct buffer *body = news->length == 0 ? NULL : make_body(kind, encoder_slice(news));
     for (unsigned i = 0; i < count && body != NULL; i++)
-        if (members[i].node_id != gateway->node_id)
+        if (members[i].node_id != gateway->node_id && members[i].level >= level)
             cluster_request(gateway->cluster, members[i].node_id, body, REPORT_TIMEOUT_MS,
                             on_report_answered, NULL);
     buffer_unref(body);
-    encoder_close(&news);
+    encoder_close(news);
+}
+
+static void tell_of_inboxes(struct gateway *gateway, const struct cluster_member *members,
+                            unsigned count)
+{
+    struct encoder refusals = {0}, counts = {0};
+    http_server_take_refusals(gateway->http, &refusals);
+    tell(gateway, members, count, GATEWAY_REFUSALS, FEATURE_LEVEL_INBOX, &refusals);
+    inbox_watch_take_news(http_server_inbox_watch(gateway->http), &counts);
+    tell(gateway, members, count, GATEWAY_INBOX_COUNTS, FEATURE_LEVEL_SENDERS, &counts);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -199,7 +217,7 @@ static void on_timer(uv_timer_t *timer)
     if (count < 2)
         return;
     if (gateway->http != NULL)
-        tell_refusals(gateway, members, count);
+        tell_of_inboxes(gateway, members, count);
     struct peer_report report = {.node_id = gateway->node_id, .wall_ms = clock_wall_ms()};
     gateway->report(gateway->report_context, &report);
     for (unsigned i = 0; i < count; i++) {

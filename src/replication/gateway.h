@@ -1,5 +1,5 @@
 /* gateway.h - requests between nodes that do not go through the log: client requests forwarded to
- * the leader, status reports, and what inboxes have refused.
+ * the leader, status reports, and what inboxes have answered.
  *
  * All are member requests (raft/cluster/cluster.h); the first byte of the body is the kind. Thread: the
  * loop. */

@@ -153,12 +153,14 @@ static bool is_isatap(const struct ip_address *address)
 
 /* ---- The decision ---- */
 
-static const char *refuses_plain(const struct address_policy *policy,
+static const char *refuses_plain(const struct address_policy *policy, bool is_customers,
                                  const struct ip_address *address)
 {
     if (in_any(address, policy->deny, policy->deny_count))
         return "refused by --target-deny";
-    if (in_any(address, policy->allow, policy->allow_count))
+    bool is_confined = is_customers && policy->strict;
+    if (is_confined ? in_any(address, policy->customer_allow, policy->customer_allow_count)
+                    : in_any(address, policy->allow, policy->allow_count))
         return NULL;
     for (size_t i = 0; i < sizeof specials / sizeof *specials; i++) {
         const struct special *special = &specials[i];
@@ -167,6 +169,8 @@ static const char *refuses_plain(const struct address_policy *policy,
         bool allowed = special->kind == SPECIAL_LOOPBACK  ? policy->loopback && !policy->strict
                        : special->kind == SPECIAL_PRIVATE ? !policy->strict
                                                           : false;
+        if (is_confined)
+            return "not a public address (see --customer-allow)";
         return allowed ? NULL : special->words;
     }
     return NULL;
@@ -174,10 +178,10 @@ static const char *refuses_plain(const struct address_policy *policy,
 
 /* Checks the address and every IPv4 address inside it, because a translator would connect to that
  * one. */
-static const char *refuses_address(const struct address_policy *policy,
+static const char *refuses_address(const struct address_policy *policy, bool is_customers,
                                    const struct ip_address *address)
 {
-    const char *words = refuses_plain(policy, address);
+    const char *words = refuses_plain(policy, is_customers, address);
     if (words != NULL || ip_address_is_v4(address))
         return words;
     bool loopback = bits_equal(address->bytes, (const uint8_t[16]){[15] = 1}, 128);
@@ -190,14 +194,14 @@ static const char *refuses_address(const struct address_policy *policy,
             inner[k] =
                 (uint8_t)(address->bytes[wrapping->offset + k] ^ (wrapping->inverted ? 0xff : 0));
         struct ip_address wrapped = ip_address_of_v4(inner);
-        words = refuses_plain(policy, &wrapped);
+        words = refuses_plain(policy, is_customers, &wrapped);
         if (words != NULL)
             return words;
     }
     if (!is_isatap(address))
         return NULL;
     struct ip_address wrapped = ip_address_of_v4(address->bytes + 12);
-    return refuses_plain(policy, &wrapped);
+    return refuses_plain(policy, is_customers, &wrapped);
 }
 
 static bool is_this_machine(const struct ip_address *address)
@@ -232,22 +236,34 @@ static bool is_own(const struct address_policy *policy, const struct ip_address 
     return false;
 }
 
-static const char *refuses(const struct address_policy *policy, const struct ip_address *address,
-                           uint16_t port)
+static const char *refuses(const struct address_policy *policy, bool is_customers,
+                           const struct ip_address *address, uint16_t port)
 {
     if (is_own(policy, address, port))
         return "a port of the cluster itself";
-    return refuses_address(policy, address);
+    return refuses_address(policy, is_customers, address);
 }
 
-const char *address_policy_refuses(const struct address_policy *policy,
-                                   const struct sockaddr *socket)
+static const char *refuses_socket(const struct address_policy *policy, bool is_customers,
+                                  const struct sockaddr *socket)
 {
     struct ip_address address;
     uint16_t port;
     if (!ip_address_of_socket(socket, &address, &port))
         return "not an internet address";
-    return refuses(policy, &address, port);
+    return refuses(policy, is_customers, &address, port);
+}
+
+const char *address_policy_refuses(const struct address_policy *policy,
+                                   const struct sockaddr *socket)
+{
+    return refuses_socket(policy, false, socket);
+}
+
+const char *address_policy_refuses_customer(const struct address_policy *policy,
+                                            const struct sockaddr *socket)
+{
+    return refuses_socket(policy, true, socket);
 }
 
 bool address_policy_own(struct address_policy *policy, const struct ip_address *address,
@@ -339,12 +355,24 @@ const char *address_policy_refuses_own_url(const struct address_policy *policy, 
     return NULL;
 }
 
-const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url)
+static const char *refuses_url(const struct address_policy *policy, bool is_customers,
+                               struct slice url)
 {
     struct endpoint endpoint;
     struct ip_address address;
     const char *own = address_policy_refuses_own_url(policy, url);
     if (own != NULL || !endpoint_of_url(url, &endpoint) || !endpoint_address(&endpoint, &address))
         return own;
-    return refuses(policy, &address, endpoint.port);
+    return refuses(policy, is_customers, &address, endpoint.port);
+}
+
+const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url)
+{
+    return refuses_url(policy, false, url);
+}
+
+const char *address_policy_refuses_customer_url(const struct address_policy *policy,
+                                                struct slice url)
+{
+    return refuses_url(policy, true, url);
 }

@@ -10,7 +10,8 @@
  *
  *   a port of the cluster itself        refused
  *   --target-deny                       refused
- *   --target-allow                      allowed
+ *   --target-allow                      allowed; if strict, not for a customer's URL
+ *   --customer-allow                    allowed for that in its place
  *   link-local, cloud metadata, no host
  *   (0/8, multicast, reserved)          refused
  *   loopback                            allowed if the API itself listens on
@@ -50,6 +51,8 @@ struct address_policy {
     bool loopback; /* Allowed, unless strict. */
     struct address_range allow[BOUND_TARGET_RANGES];
     uint32_t allow_count;
+    struct address_range customer_allow[BOUND_TARGET_RANGES];
+    uint32_t customer_allow_count;
     struct address_range deny[BOUND_TARGET_RANGES];
     uint32_t deny_count;
     struct own_port own[BOUND_OWN_PORTS];
@@ -83,5 +86,11 @@ const char *address_policy_refuses(const struct address_policy *policy,
 /* The same for a URL, if its host is a literal address in any notation or names this machine
  * ("localhost"), or if it is a member's. Returns NULL for other names, which are checked when they are resolved. */
 const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url);
+
+/* These do the same for a URL that a customer has chosen (http/rules/limited.h). */
+const char *address_policy_refuses_customer(const struct address_policy *policy,
+                                            const struct sockaddr *socket);
+const char *address_policy_refuses_customer_url(const struct address_policy *policy,
+                                                struct slice url);
 
 #endif

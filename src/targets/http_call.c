@@ -65,10 +65,45 @@ static void wait_for_name(struct http_call *call, const char *host, uint64_t mos
         report_unresolved(call, "", host, "too many names are being looked up");
 }
 
+/* Returns why the target may not be reached, or NULL. The proxy chooses among its addresses, and
+ * another publisher may have left a connection to any, so each must be allowed. */
+static const char *refusal_of(const struct http_call *call, const struct name_addresses *addresses)
+{
+    const char *refusal = NULL;
+    for (uint32_t i = 0; i < addresses->count && refusal == NULL; i++) {
+        union name_address address = addresses->at[i];
+        if (address.any.sa_family == AF_INET6)
+            address.v6.sin6_port = htons(call->endpoint.port);
+        else
+            address.v4.sin_port = htons(call->endpoint.port);
+        refusal = http_exchange_refusal(&call->exchange, &address.any);
+    }
+    return refusal;
+}
+
+static struct name_addresses literal_of(const struct http_call *call)
+{
+    struct name_addresses addresses = {.count = 1};
+    struct ip_address address = {.bytes = {0}};
+    (void)endpoint_address(&call->endpoint, &address);
+    /* IPv4 addresses are judged in this form, too. */
+    addresses.at[0].v6 = (struct sockaddr_in6){.sin6_family = AF_INET6};
+    memcpy(&addresses.at[0].v6.sin6_addr, address.bytes, sizeof address.bytes);
+    return addresses;
+}
+
+/* A barred request takes no kept connection, and is refused a new one. */
+static void bar_if_confined(struct http_call *call, const struct name_addresses *addresses)
+{
+    if (http_exchange_is_confined(&call->exchange))
+        call->exchange.barred = refusal_of(call, addresses);
+}
+
 /* ---- To the target itself ---- */
 
 static void begin_direct(struct http_call *call, const struct name_addresses *addresses)
 {
+    bar_if_confined(call, addresses);
     call->exchange.goal.moves = addresses->moves;
     if (http_exchange_begin_kept(&call->exchange))
         return;
@@ -90,6 +125,16 @@ static void on_resolved(struct resolver_wait *wait, const struct name_addresses 
         begin_direct(call, addresses);
 }
 
+static void begin_literal(struct http_call *call)
+{
+    if (call->exchange.url_is_customers) {
+        const struct name_addresses literal = literal_of(call);
+        bar_if_confined(call, &literal);
+    }
+    if (!http_exchange_begin_kept(&call->exchange))
+        http_exchange_begin(&call->exchange);
+}
+
 static void go_direct(struct http_call *call)
 {
     const char *host = call->endpoint.host;
@@ -99,8 +144,8 @@ static void go_direct(struct http_call *call)
         begin_direct(call, known);
     else if (call->needs_lookup)
         wait_for_name(call, host, LOOKUP_MS_MAX, on_resolved);
-    else if (!http_exchange_begin_kept(&call->exchange))
-        http_exchange_begin(&call->exchange);
+    else
+        begin_literal(call);
 }
 
 /* ---- Through the proxy ---- */
@@ -139,23 +184,6 @@ static void go_to_proxy(struct http_call *call)
         wait_for_name(call, host, LOOKUP_MS_MAX, on_proxy_resolved);
 }
 
-/* Returns why the target may not be reached, or NULL. The proxy chooses among its addresses, so
- * each must be allowed. */
-static const char *refusal_of(const struct http_call *call, const struct name_addresses *addresses)
-{
-    const struct http_rules *rules = call->exchange.rules;
-    const char *refusal = NULL;
-    for (uint32_t i = 0; i < addresses->count && refusal == NULL; i++) {
-        union name_address address = addresses->at[i];
-        if (address.any.sa_family == AF_INET6)
-            address.v6.sin6_port = htons(call->endpoint.port);
-        else
-            address.v4.sin_port = htons(call->endpoint.port);
-        refusal = rules->refuses(rules->context, &address.any);
-    }
-    return refusal;
-}
-
 /* A refused request fails in the way of one whose connections are refused. */
 static void judge(struct http_call *call, const struct name_addresses *addresses)
 {
@@ -179,22 +207,12 @@ static void on_judged_name(struct resolver_wait *wait, const struct name_address
         judge(call, addresses);
 }
 
-static void judge_literal(struct http_call *call)
-{
-    struct name_addresses addresses = {.count = 1};
-    struct ip_address address = {.bytes = {0}};
-    (void)endpoint_address(&call->endpoint, &address);
-    /* IPv4 addresses are judged in this form, too. */
-    addresses.at[0].v6 = (struct sockaddr_in6){.sin6_family = AF_INET6};
-    memcpy(&addresses.at[0].v6.sin6_addr, address.bytes, sizeof address.bytes);
-    judge(call, &addresses);
-}
-
 static void judge_target(struct http_call *call)
 {
     const char *host = call->endpoint.host;
     if (!call->needs_lookup) {
-        judge_literal(call);
+        const struct name_addresses literal = literal_of(call);
+        judge(call, &literal);
         return;
     }
     const struct name_addresses *known = resolver_known(call->resolver, host);

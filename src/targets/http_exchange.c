@@ -164,7 +164,7 @@ static const char *refusal_of(const struct http_exchange *exchange, const struct
         return exchange->barred;
     return exchange->proxy != NULL || rules->refuses == NULL
                ? NULL
-               : rules->refuses(rules->context, address);
+               : http_exchange_refusal(exchange, address);
 }
 
 static bool allows_connection(struct curl_transfer *transfer, const struct sockaddr *address)

@@ -46,6 +46,8 @@ struct http_rules {
     /* Returns why no connection to this address may be made, or NULL. Without this function all
      * may: the operator has chosen them. */
     const char *(*refuses)(void *context, const struct sockaddr *address);
+    /* Replaces that for a customer's URL; NULL: customers have the same rules. */
+    const char *(*refuses_customer)(void *context, const struct sockaddr *address);
     /* Returns whether the request may still go out. Called immediately before, which may be long
      * after http_exchange_begin(): a leader that was suspended may have been deposed. */
     bool (*allows)(void *context, struct http_exchange *exchange);
@@ -67,6 +69,7 @@ struct http_exchange {
     struct slice body;
     uint64_t started_us; /* By clock_us(); the wait for a connection counts from here. */
     uint32_t timeout_ms;
+    bool url_is_customers;
     bool fresh;                         /* Use a new connection. */
     bool closes;                        /* Close the connection after the response. */
     struct handshake_share *handshakes; /* NULL: they are not limited. */
@@ -134,6 +137,20 @@ struct http_exchange {
     char error[CURL_ERROR_SIZE];
     char response[BOUND_RESPONSE_KEPT];
 };
+
+/* Returns whether stricter rules apply to it than to others, whose kept connections it shares. */
+static inline bool http_exchange_is_confined(const struct http_exchange *exchange)
+{
+    return exchange->url_is_customers && exchange->rules->refuses_customer != NULL;
+}
+/* Returns why its rules forbid this address, or NULL. They must have refuses(). */
+static inline const char *http_exchange_refusal(const struct http_exchange *exchange,
+                                                const struct sockaddr *address)
+{
+    const struct http_rules *rules = exchange->rules;
+    return http_exchange_is_confined(exchange) ? rules->refuses_customer(rules->context, address)
+                                               : rules->refuses(rules->context, address);
+}
 
 /* Initialises a zeroed exchange. The loop and the rules must outlive it. */
 void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,

@@ -34,6 +34,7 @@ struct request {
     uint32_t epoch;
     uint64_t token;
     uint64_t started_ms; /* Wall clock. */
+    uv_timer_t *limit;   /* It ends a test; NULL: there is none. */
     struct outgoing outgoing;
     struct curl_slist headers[HEADERS_MAX];
     uint32_t header_count;
@@ -56,6 +57,7 @@ struct http_target {
     struct http_rules rules;
     struct http2_targets http2_targets;
     struct signer *signer;
+    struct inbox_verifier *verifier;
     struct encoder sent_headers; /* Of the attempt that is being reported. */
     struct encoder response;     /* The same. */
     struct oauth_tokens *tokens;
@@ -74,6 +76,12 @@ static const char *refuses(void *context, const struct sockaddr *address)
 {
     const struct http_target *target = context;
     return address_policy_refuses(target->parts.policy, address);
+}
+
+static const char *refuses_customer(void *context, const struct sockaddr *address)
+{
+    const struct http_target *target = context;
+    return address_policy_refuses_customer(target->parts.policy, address);
 }
 
 static bool allows(void *context, struct http_exchange *exchange)
@@ -118,9 +126,17 @@ static void request_free(struct request *request)
     free(request);
 }
 
+static void on_limit_closed(uv_handle_t *limit)
+{
+    free(limit);
+}
+
 static void request_release(struct request *request)
 {
     struct http_target *target = request->target;
+    if (request->limit != NULL)
+        uv_close((uv_handle_t *)request->limit, on_limit_closed);
+    request->limit = NULL;
     LIST_REMOVE(request, link);
     if (request->epoch != 0)
         publisher_connections_release(target->publishers, request->publisher_id);
@@ -325,6 +341,33 @@ static void begin(struct request *request, const struct delivery_send *send)
         begin_authorized(request, header);
 }
 
+/* The request ends without a report. */
+static void stop(struct request *request)
+{
+    oauth_tokens_cancel(&request->wait);
+    http_call_cancel(&request->call);
+}
+
+static void on_limit(uv_timer_t *limit)
+{
+    struct request *request = limit->data;
+    const struct attempt attempt = {
+        .class = request->allowed ? ATTEMPT_TIMEOUT : ATTEMPT_CONNECT,
+        .started_ms = request->started_ms,
+        .duration_ms = (uint32_t)((clock_us() - request->call.exchange.started_us) / 1000u),
+        .response = slice_text("no answer within the time that a test may take")};
+    stop(request);
+    end(request, &(struct target_result){.end = TARGET_ATTEMPTED, .attempt = &attempt});
+}
+
+static void set_limit(struct request *request, uint32_t limit_ms)
+{
+    request->limit = memory_new(sizeof *request->limit);
+    uv_timer_init(request->target->parts.loop, request->limit);
+    request->limit->data = request;
+    uv_timer_start(request->limit, on_limit, limit_ms, 0);
+}
+
 static void http_target_send(struct delivery_target *target, const struct delivery_send *send,
                              const char *public_id)
 {
@@ -345,6 +388,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = delivery_timeout_ms(send);
+    request->call.exchange.url_is_customers = send->options->url_is_customers;
     request->call.exchange.fresh = send->fresh;
     request->call.exchange.closes = false;
     request->call.exchange.handshakes = NULL;
@@ -356,24 +400,21 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->call.exchange.repeats_safely = is_link;
     request->call.exchange.answer = is_link ? &request->answer : NULL;
     request->call.exchange.body_bytes_max = is_link ? LINK_ANSWER_BYTES_MAX : 0;
-    const struct outgoing_context context = {
-        .public_id = public_id, .now_ms = request->started_ms, .signer = http->signer};
+    const struct outgoing_context context = {.public_id = public_id,
+                                             .now_ms = request->started_ms,
+                                             .signer = http->signer,
+                                             .verifier = http->verifier};
     outgoing_make(&request->outgoing, send, &context);
     request->call.exchange.body = request->outgoing.body;
     set_headers(request);
     http_exchange_set_certificate(&request->call.exchange, send->options->client_certificate,
                                   send->options->client_key);
+    if (send->limit_ms != 0)
+        set_limit(request, send->limit_ms);
     begin(request, send);
 }
 
 /* ---- Life ---- */
-
-/* The request ends without a report. */
-static void stop(struct request *request)
-{
-    oauth_tokens_cancel(&request->wait);
-    http_call_cancel(&request->call);
-}
 
 static void cancel(struct request *request)
 {
@@ -456,6 +497,7 @@ static void http_target_close(struct delivery_target *target, void (*closed)(voi
     LIST_FOREACH_SAFE(request, &http->spare, link, next)
     request_free(request);
     signer_free(http->signer);
+    inbox_verifier_free(http->verifier);
     encoder_close(&http->sent_headers);
     encoder_close(&http->response);
     oauth_tokens_close(http->tokens, on_tokens_closed, http);
@@ -470,10 +512,12 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
     http->target.close = http_target_close;
     http->parts = *parts;
     http->signer = signer_new();
+    http->verifier = inbox_verifier_new();
     http->publishers = publisher_connections_new(parts->loop);
     http->rules =
         (struct http_rules){.context = http,
                             .refuses = refuses,
+                            .refuses_customer = parts->policy->strict ? refuses_customer : NULL,
                             .allows = allows,
                             .connections = connections_new(parts->loop, parts->requests_max,
                                                            parts->sockets, parts->ca_store),

@@ -206,6 +206,7 @@ static void begin_fetch(struct oauth_token *token, bool plain)
     token_call_open(&fetch->call, parts->calls, parts->rules, parts->resolver, on_answer);
     http_exchange_set_certificate(&fetch->call.call.exchange, options->client_certificate,
                                   options->client_key);
+    fetch->call.call.exchange.url_is_customers = options->url_is_customers;
     token_call_begin(&fetch->call, HTTP_POST, options->oauth_token_url,
                      encoder_slice(&fetch->request.form), headers,
                      options->timeout_seconds * 1000u);
@@ -285,6 +286,7 @@ static struct oauth_token *take(struct oauth_tokens *tokens, uint32_t publisher_
     }
     if (!same_credentials(&token->options, options))
         set_options(token, options);
+    token->options.url_is_customers = options->url_is_customers;
     token->options.timeout_seconds = options->timeout_seconds;
     return token;
 }

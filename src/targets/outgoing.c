@@ -260,6 +260,57 @@ static struct slice content_type_of(const struct delivery_send *send)
                           : "application/json");
 }
 
+/* Returns whether the inbox's secret may vouch for the request. What came over a link was not checked
+ * here, and a customer could post a fresh signature to the inbox or to the vendor's receiver. */
+static bool signs_as_sender(const struct delivery_send *send)
+{
+    return send->inbox != NULL && is_original(send) && !send->test &&
+           !send->options->is_customers && send->shared->message.provenance.length == 0;
+}
+
+static bool is_replaced(const struct outgoing *outgoing, struct slice name)
+{
+    return outgoing->is_renewed && (slice_equal_ignoring_case(name, outgoing->renewed.header) ||
+                                    slice_equal_ignoring_case(name, outgoing->renewed.time_header));
+}
+
+static void renew(struct outgoing *outgoing, const struct delivery_send *send,
+                  const struct outgoing_context *context)
+{
+    struct inbox_signature *renewed = &outgoing->renewed;
+    outgoing->is_renewed =
+        signs_as_sender(send) &&
+        inbox_renew(context->verifier, send->inbox, send->shared->message.attributes,
+                    outgoing->body, context->now_ms, renewed) &&
+        !has_own(send->options, renewed->header) && !has_own(send->options, renewed->time_header);
+    if (outgoing->is_renewed && renewed->time_header.length > 0)
+        number_line(outgoing, (const char *)renewed->time_header.data, context->now_ms / 1000u);
+}
+
+/* The publisher's own secret comes first for webhook-signature. */
+static void sender_signature_lines(struct outgoing *outgoing, const struct delivery_send *send,
+                                   const struct outgoing_context *context)
+{
+    struct inbox_signature *renewed = &outgoing->renewed;
+    if (outgoing->is_renewed)
+        user_line(outgoing, renewed->header, encoder_slice(&renewed->value));
+    if (send->inbox->kind == INBOX_STANDARD && send->options->secret.length == 0 &&
+        inbox_sign_standard(context->verifier, send->inbox, slice_text(context->public_id),
+                            outgoing->body, context->now_ms, renewed))
+        user_line(outgoing, renewed->header, encoder_slice(&renewed->value));
+}
+
+/* A link can bring any attributes. */
+static void query_line(struct outgoing *outgoing, const struct message *message)
+{
+    struct encoder query = {0};
+    original_query(message, &query);
+    if (query.length > 0 && query.length <= BOUND_INBOX_QUERY &&
+        header_value_is_safe(encoder_slice(&query)))
+        line(outgoing, ORIGINAL_QUERY, encoder_slice(&query));
+    encoder_close(&query);
+}
+
 /* Adds the headers that an inbox has kept. They are checked as a publisher's own are, which replace
  * them. Returns whether `user-agent` was among them. */
 static bool sender_lines(struct outgoing *outgoing, const struct delivery_send *send)
@@ -268,7 +319,8 @@ static bool sender_lines(struct outgoing *outgoing, const struct delivery_send *
     bool has_agent = false;
     while (attribute_next(&attributes, &name, &value) == 0) {
         if (header_check(name, value) != NULL || header_is_credential(name) ||
-            slice_is_word(name, "content-type") || has_own(send->options, name))
+            slice_is_word(name, "content-type") || has_own(send->options, name) ||
+            is_replaced(outgoing, name))
             continue;
         user_line(outgoing, name, value);
         has_agent |= slice_is_word(name, "user-agent");
@@ -295,6 +347,7 @@ static void message_lines(struct outgoing *outgoing, const struct delivery_send 
 {
     const struct message *message = &send->shared->message;
     default_line(outgoing, send->options, "content-type", content_type_of(send));
+    renew(outgoing, send, context);
     if (!is_original(send) || !sender_lines(outgoing, send))
         default_line(outgoing, send->options, "user-agent",
                      slice_text("Postoffice/" POSTOFFICE_VERSION));
@@ -303,8 +356,10 @@ static void message_lines(struct outgoing *outgoing, const struct delivery_send 
     line(outgoing, "postoffice-topic", send->topic);
     number_line(outgoing, "postoffice-attempt", send->attempt);
     char time[TIME_TEXT_SIZE];
-    if (message->encoding != ENCODING_NONE)
+    if (message->encoding != ENCODING_NONE) {
         line(outgoing, "postoffice-received-at", slice_text(time_text(message->received_ms, time)));
+        query_line(outgoing, message);
+    }
     if (send->doubt)
         line(outgoing, "postoffice-maybe-duplicate", slice_text("true"));
     if (send->replay_id != 0)
@@ -331,6 +386,8 @@ static void make_headers(struct outgoing *outgoing, const struct delivery_send *
     outgoing->public_count = outgoing->header_count;
     outgoing->has_oauth = send->options->oauth_token_url.length > 0;
     outgoing->is_link = send->options->type == PUBLISHER_LINK;
+    if (signs_as_sender(send)) /* These are secret, since the inbox would take them. */
+        sender_signature_lines(outgoing, send, context);
     credentials_line(outgoing, send->options);
     own_lines(outgoing, send->options);
 }
@@ -408,5 +465,6 @@ void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, 
 void outgoing_close(struct outgoing *outgoing)
 {
     encoder_close(&outgoing->made);
+    encoder_close(&outgoing->renewed.value);
     encoder_close(&outgoing->headers);
 }

@@ -15,6 +15,7 @@
 #define POSTOFFICE_TARGETS_OUTGOING_H
 
 #include "base/codec.h"
+#include "http/rules/inbox_scheme.h"
 #include "signature.h"
 #include "src/delivery/target.h"
 
@@ -27,6 +28,8 @@ struct outgoing {
     struct encoder headers;
     uint32_t header_count;
     uint32_t public_count; /* The lines after these have secret values. */
+    struct inbox_signature renewed;
+    bool is_renewed; /* That replaces the sender's signature. */
     bool has_oauth;
     bool is_link;         /* The length of its body depends on the other messages. */
     bool lacks_signature; /* OpenSSL has failed: the request must not go out. */
@@ -36,6 +39,7 @@ struct outgoing_context {
     const char *public_id;
     uint64_t now_ms;
     struct signer *signer;
+    struct inbox_verifier *verifier; /* For a delivery with an inbox. */
 };
 
 /* Builds the request in a zeroed or used struct, whose memory is reused. Body and headers are valid

@@ -243,6 +243,26 @@ static int remember(struct store *store, const struct idempotency *request,
                          error);
 }
 
+/* Finds a repetition of a webhook whose id was stored before ids had a scope. It writes nothing. */
+static int check_unscoped(struct store *store, struct idempotency request,
+                          struct command_result *result, struct error *error)
+{
+    struct idempotency_row row;
+    bool is_new;
+    if (request.route != IDEMPOTENT_INBOX_SCOPED || request.key.length <= INBOX_SCOPE_HASH_SIZE)
+        return 0;
+    request.route = IDEMPOTENT_INBOX;
+    request.key.length -= INBOX_SCOPE_HASH_SIZE;
+    struct key key = key_of_idempotency(&request);
+    int rc = is_surely_new(store, key_slice(&key), UINT64_MAX, &is_new, error);
+    if (rc != 0 || is_new)
+        return rc;
+    rc = find(store, key_slice(&key), &row, error);
+    if (rc == 0 && is_valid(store, &row))
+        replay(&request, &row, result);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 int idempotency_apply(struct store *store, const struct command *command, apply_function *function,
                       struct command_result *result, struct error *error)
 {
@@ -257,6 +277,8 @@ int idempotency_apply(struct store *store, const struct command *command, apply_
     rc = idempotency_index_load(&store->idempotency_index, &store->transaction, store->hash.low,
                                 error);
     if (rc == 0)
+        rc = check_unscoped(store, request, result, error);
+    if (rc == 0 && result->code == 0)
         rc = check(store, &request, keys_max, result, error);
     if (rc == 0 && result->code == 0)
         rc = function(store, command, result, error);

@@ -28,6 +28,8 @@
  *                     and of the releases of one entry;
  *                     idempotency keys in the order of time; `kidx` only for messages that wait;
  *                     the start of a process whose clock jumps (clock_leaps.h);
+ *                     more options of inboxes, scopes of their ids, their replaced secrets, and
+ *                     their counts between members; publishers that are marked as a customer's;
  *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
@@ -82,6 +84,8 @@ enum {
     FEATURE_LEVEL_SPARSE_KEY_INDEX = 6,
     FEATURE_LEVEL_FILTERS = 6,
     FEATURE_LEVEL_CLOCK_START = 6,
+    FEATURE_LEVEL_SENDERS = 6,
+    FEATURE_LEVEL_CUSTOMER_URLS = 6,
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,
     FEATURE_LEVEL_REPLAY_AHEAD = 6,

@@ -26,7 +26,7 @@ enum when_full {
 
 #define TOPIC_RETENTION_SECONDS_MAX (UINT64_C(36500) * 24 * 3600)
 
-/* Who may post to /in/{topic}: http/json/inbox_scheme.h. */
+/* Who may post to /in/{topic}: http/rules/inbox_scheme.h. */
 enum inbox_kind {
     INBOX_NONE = 0,
     INBOX_GITHUB = 1,
@@ -35,7 +35,10 @@ enum inbox_kind {
     INBOX_SLACK = 4,
     INBOX_STANDARD = 5,
     INBOX_TOKEN = 6,
+    INBOX_HMAC = 7,
 };
+enum hmac_hash { HMAC_SHA256, HMAC_SHA1, HMAC_SHA512 };
+enum hmac_encoding { HMAC_HEX, HMAC_BASE64 };
 
 struct inbox_options {
     enum inbox_kind kind;
@@ -43,7 +46,15 @@ struct inbox_options {
     struct slice previous_secret;
     uint64_t previous_secret_until_ms; /* It is accepted until then. */
     struct slice headers; /* List of further headers to keep; a final * matches any rest. */
-    struct slice id;      /* INBOX_TOKEN: a header's name or a JSON pointer; empty: none. */
+    /* The next three are for INBOX_TOKEN and INBOX_HMAC. */
+    struct slice id;          /* A header's name or a JSON pointer; empty: none. */
+    struct slice scope;       /* Likewise: where the sender names itself. */
+    struct slice auth_header; /* The header with the token or the signature. */
+    enum hmac_hash hmac_hash;
+    struct slice hmac_prefix;
+    enum hmac_encoding hmac_encoding;
+    struct slice challenge; /* What a check of the URL wants back; empty: nothing. */
+    struct slice replaced;  /* Fingerprints of the last secrets. They outlast the inbox. */
 };
 
 struct topic_options {
@@ -55,7 +66,7 @@ struct topic_options {
     struct slice indexed_fields; /* List of JSON pointers. */
     enum when_full when_full;
     struct inbox_options inbox;
-    uint32_t max_publishers; /* 0: SUBSCRIBE_PUBLISHERS for the role subscribe, else no limit. */
+    uint32_t max_publishers; /* 0: CUSTOMER_PUBLISHERS for the role subscribe, else no limit. */
     /* Tokens that are limited to topics have set max_backlog_bytes and max_publishers, and may lift them. */
     bool limits_are_own;
 };
@@ -157,6 +168,9 @@ struct publisher_options {
     struct slice oauth_scope;
     struct slice oauth_audience;
     enum oauth_auth_method oauth_auth_method;
+    /* What a token of the role subscribe has chosen: http/rules/limited.h. */
+    bool is_customers;
+    bool url_is_customers;
 };
 
 struct publisher {
@@ -443,9 +457,6 @@ static inline bool replay_is_selecting(const struct replay *replay)
 enum role { ROLES(ENUM_VALUE) };
 enum { ROLE_LAST = ROLE_SUBSCRIBE };
 #define ROLE_WORDS "publish, subscribe, read, operate or admin"
-/* The role subscribe has these limits: publishers of a topic without max_publishers, and
- * max_in_flight. */
-enum { SUBSCRIBE_PUBLISHERS = 20, SUBSCRIBE_IN_FLIGHT = 16 };
 const char *role_text(enum role role);
 /* Finds a role by its name. Returns false if there is none. */
 bool role_find(struct slice text, enum role *ret_role);
@@ -487,8 +498,11 @@ enum idempotent_route {
     IDEMPOTENT_REPLAY = 6,   /* POST /api/publishers/{id}/replay */
     IDEMPOTENT_NOTICE = 7,   /* The system's own events. */
     IDEMPOTENT_INBOX = 8,    /* POST /in/{topic}; the scope is the topic's id. */
+    /* The same, with a hash of the sender's scope at the end of the key. A key of the route before,
+     * which lacks that hash, counts for every sender. */
+    IDEMPOTENT_INBOX_SCOPED = 9,
 };
-enum { REQUEST_HASH_SIZE = 16 };
+enum { REQUEST_HASH_SIZE = 16, INBOX_SCOPE_HASH_SIZE = 8 };
 
 struct idempotency {
     /* The caller's token id: callers do not share keys. 0: a caller without a token. */

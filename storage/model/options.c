@@ -38,7 +38,7 @@ static_assert(sizeof topic_rows <= 64 * sizeof *topic_rows &&
               "each option has a bit");
 static_assert(ORDERING_STRICT == 2 && POISON_BLOCK == 1 && AT_MOST_ONCE == 1 &&
                   BODY_ORIGINAL == 4 && CLIENT_SECRET_POST == 1 && WHEN_FULL_DROP_OLDEST == 2 &&
-                  INBOX_TOKEN == 6,
+                  INBOX_HMAC == 7 && HMAC_SHA512 == 2 && HMAC_BASE64 == 1,
               "the words of a choice are in the order of its enum");
 static_assert(sizeof(enum ordering) == sizeof(uint32_t), "enums are accessed as numbers");
 
@@ -273,13 +273,17 @@ static const struct option_info *first_too_new(const struct option_table *table,
                                                const void *options, uint32_t level)
 {
     OPTIONS_FOREACH (option, *table)
-        if (option->level > level && option_is_set(option, options))
+        if (option->name != NULL && option->level > level && option_is_set(option, options))
             return option;
     return NULL;
 }
 
 const struct option_info *topic_options_too_new(const struct topic_options *options, uint32_t level)
 {
+    static const struct option_info hmac = {.name = "inbox",
+                                            LEVEL("The inbox \"hmac\"", 6, "0.5.0")};
+    if (hmac.level > level && options->inbox.kind == INBOX_HMAC)
+        return &hmac;
     return first_too_new(&topic_option_table, options, level);
 }
 

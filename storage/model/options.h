@@ -30,6 +30,7 @@ enum option_type {
     OPTION_URL,
     OPTION_ORIGIN, /* A host, or a URL whose password is secret. */
     OPTION_PLACE,  /* A header's name or a JSON pointer. */
+    OPTION_HEADER_NAME,
     OPTION_BASIC_AUTH,
     OPTION_CERTIFICATE,
     OPTION_PRIVATE_KEY,
@@ -86,7 +87,7 @@ extern const struct option_table publisher_option_table;
     OPTION(7, when_full, "when_full", CHOICE("refuse", "forget_settled", "drop_oldest"), \
            LEVEL("Any when_full but \"refuse\"", 5, "0.4.0")) \
     OPTION(8, inbox.kind, "inbox", \
-           CHOICE("", "github", "stripe", "shopify", "slack", "standard", "token"), \
+           CHOICE("", "github", "stripe", "shopify", "slack", "standard", "token", "hmac"), \
            LEVEL("An inbox", 5, "0.4.0")) \
     OPTION(9, inbox.secret, "inbox_secret", TEXT(BOUND_INBOX_SECRET), .traits = OPTION_SECRET) \
     INTERNAL(10, inbox.previous_secret, OPTION_TEXT, .traits = OPTION_SECRET) \
@@ -95,7 +96,19 @@ extern const struct option_table publisher_option_table;
     OPTION(13, inbox.id, "inbox_id", OPTION_PLACE) \
     OPTION(14, max_publishers, "max_publishers", NUMBER(0, 1, 1000000), \
            LEVEL("max_publishers", 5, "0.4.0")) \
-    INTERNAL(15, limits_are_own, OPTION_BOOLEAN)
+    INTERNAL(15, limits_are_own, OPTION_BOOLEAN) \
+    OPTION(16, inbox.scope, "inbox_scope", OPTION_PLACE, LEVEL("inbox_scope", 6, "0.5.0")) \
+    OPTION(17, inbox.auth_header, "inbox_auth_header", OPTION_HEADER_NAME, \
+           LEVEL("inbox_auth_header", 6, "0.5.0")) \
+    OPTION(18, inbox.hmac_hash, "inbox_hmac_hash", CHOICE("sha256", "sha1", "sha512"), \
+           LEVEL("inbox_hmac_hash", 6, "0.5.0")) \
+    OPTION(19, inbox.hmac_prefix, "inbox_hmac_prefix", TEXT(BOUND_HEADER_NAME), \
+           LEVEL("inbox_hmac_prefix", 6, "0.5.0")) \
+    OPTION(20, inbox.hmac_encoding, "inbox_hmac_encoding", CHOICE("hex", "base64"), \
+           LEVEL("inbox_hmac_encoding", 6, "0.5.0")) \
+    OPTION(21, inbox.challenge, "inbox_challenge", OPTION_PLACE, \
+           LEVEL("inbox_challenge", 6, "0.5.0")) \
+    INTERNAL(22, inbox.replaced, OPTION_TEXT, .traits = OPTION_SECRET, .level = 6)
 
 #define PUBLISHER_OPTIONS(OPTION, INTERNAL) \
     OPTION(1, target, "target", OPTION_TARGET, .highest = 2 * BOUND_TARGET) \
@@ -154,7 +167,9 @@ extern const struct option_table publisher_option_table;
     OPTION(36, dead_statuses, "dead_statuses", OPTION_STATUSES, \
            .traits = OPTION_HTTP_ONLY, LEVEL("dead_statuses", 5, "0.4.0")) \
     OPTION(37, target_is_secret, "target_is_secret", OPTION_BOOLEAN, \
-           .traits = OPTION_HTTP_ONLY, LEVEL("target_is_secret", 5, "0.4.0"))
+           .traits = OPTION_HTTP_ONLY, LEVEL("target_is_secret", 5, "0.4.0")) \
+    INTERNAL(38, is_customers, OPTION_BOOLEAN, .level = 6) \
+    INTERNAL(39, url_is_customers, OPTION_BOOLEAN, .level = 6)
 /* clang-format on */
 
 /* These expand to the names in the API and a final NULL. */

@@ -21,6 +21,14 @@ void original_keep(struct message *message, struct slice body, struct encoder *m
  * emptied first. A payload that does not fit its encoding is returned as it is. */
 struct slice original_body(const struct message *message, struct encoder *made);
 
+/* The query of the request is the first attribute, with this name. What does not fit it continues
+ * in the next ones, whose names end in -2, -3 and so on. */
+#define ORIGINAL_QUERY "postoffice-query"
+/* Appends those attributes, and returns their number. */
+uint32_t original_keep_query(struct encoder *attributes, struct slice query);
+/* Appends the query that a message was posted with. */
+void original_query(const struct message *message, struct encoder *out);
+
 /* Returns the name of the encoding in the API; NULL for ENCODING_NONE. */
 const char *payload_encoding_text(enum payload_encoding encoding);
 

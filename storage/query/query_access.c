@@ -140,6 +140,17 @@ static int entry_take(const struct cursor *cursor, struct arena *arena, struct a
 
 /* ---- Topics of entries ---- */
 
+/* Finds out that no other topic has taken the name of the entry's topic. */
+static int is_last_of_its_name(struct view *view, const struct audit_row *row, bool *ret_last,
+                               struct error *error)
+{
+    struct slice id;
+    int rc = record_get(&view->transaction, DATABASE_TOPIC_NAME, row->subject_name, &id, error);
+    *ret_last = rc == ERR_NOT_FOUND ||
+                (rc == 0 && id.length == sizeof(uint32_t) && get_u32(id.data) == row->subject_id);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 static int topic_of_publisher(struct view *view, uint32_t id, uint32_t *ret_topic_id,
                               struct error *error)
 {
@@ -208,7 +219,7 @@ static int is_within_reach(struct view *view, const struct audit_query *query,
         return 0;
     if (kind == AUDIT_OF_TOPIC) {
         *ret_within = text_list_has(query->reach, row->subject_name);
-        return 0;
+        return *ret_within ? is_last_of_its_name(view, row, ret_within, error) : 0;
     }
     int rc = find_topic_id(view, row, &topic_id, error);
     if (rc == 0)

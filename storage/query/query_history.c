@@ -44,9 +44,36 @@ static bool is_asked(const struct history_query *query, const struct history_row
            (query->to_ms == 0 || row->time_ms <= query->to_ms);
 }
 
+/* Rows have only the name of their topic. For a limited reader the walk begins at the newest row, and
+ * a name is closed where its topic begins: older rows are those of a namesake. */
+struct namesakes {
+    struct view *view;
+    const struct stream *changes;
+    struct encoder closed; /* A text list. */
+};
+
+static bool is_of_namesake(struct namesakes *namesakes, const struct history_query *query,
+                           const struct history_row *row)
+{
+    struct arena arena = {0};
+    struct publisher publisher;
+    if (!text_list_has(query->reach, row->topic))
+        return false;
+    if (text_list_has(encoder_slice(&namesakes->closed), row->topic))
+        return true;
+    if (row->type == HISTORY_TOPIC && row->action != HISTORY_CHANGED)
+        text_list_add(&namesakes->closed, row->topic);
+    /* Rows of circuits can outlast that of the topic's creation. */
+    bool is_gone = namesakes->changes->ended && view_publisher(namesakes->view, row->publisher_id,
+                                                               &arena, &publisher, NULL) != 0;
+    arena_close(&arena);
+    return is_gone;
+}
+
 /* Takes the stream's current entry. Sets *ret_ended if it is too old, like all that follow. */
-static int take(struct stream *stream, const struct history_query *query, struct arena *arena,
-                struct history_page *page, bool *ret_ended, struct error *error)
+static int take(struct stream *stream, const struct history_query *query,
+                struct namesakes *namesakes, struct arena *arena, struct history_page *page,
+                bool *ret_ended, struct error *error)
 {
     struct history_entry *entry = &page->entries[page->count];
     struct history_row row;
@@ -55,7 +82,8 @@ static int take(struct stream *stream, const struct history_query *query, struct
         return record_error(error, rc, stream->database, stream->cursor.key);
     *ret_ended = row.time_ms < query->from_ms;
     page->next = id_of(stream);
-    if (!*ret_ended && is_asked(query, &row)) {
+    if (!*ret_ended && !is_of_namesake(namesakes, query, &row) &&
+        (query->before == 0 || page->next < query->before) && is_asked(query, &row)) {
         /* The texts borrow from the copy. */
         rc = history_row_decode(arena_copy(arena, stream->cursor.content), &entry->row);
         entry->id = page->next;
@@ -70,23 +98,27 @@ int query_history(struct view *view, const struct history_query *query, struct a
 {
     struct stream streams[2] = {{.ended = true}, {.ended = true}};
     struct history_page page = {0};
+    struct namesakes namesakes = {.view = view, .changes = &streams[0]};
+    bool is_limited = query->reach.length > 0;
+    uint64_t before = is_limited ? 0 : query->before;
     bool ended = false;
     int rc = 0;
     page.entries = arena_take(arena, (query->limit + 1) * sizeof *page.entries);
-    if (query->type != HISTORY_CIRCUIT)
-        rc = stream_open(view, DATABASE_HISTORY, query->before, &streams[0], error);
+    if (query->type != HISTORY_CIRCUIT || is_limited)
+        rc = stream_open(view, DATABASE_HISTORY, before, &streams[0], error);
     if (rc == 0 && (query->type == 0 || query->type == HISTORY_CIRCUIT))
-        rc = stream_open(view, DATABASE_HISTORY_CIRCUIT, query->before, &streams[1], error);
+        rc = stream_open(view, DATABASE_HISTORY_CIRCUIT, before, &streams[1], error);
     while (rc == 0 && !ended && page.count < query->limit) {
         struct stream *newer = &streams[id_of(&streams[1]) > id_of(&streams[0])];
         ended = newer->ended;
         if (!ended)
-            rc = take(newer, query, arena, &page, &ended, error);
+            rc = take(newer, query, &namesakes, arena, &page, &ended, error);
     }
     if (ended || (streams[0].ended && streams[1].ended))
         page.next = 0;
     cursor_close(&streams[0].cursor);
     cursor_close(&streams[1].cursor);
+    encoder_close(&namesakes.closed);
     *ret_page = page;
     return rc;
 }

@@ -9,9 +9,9 @@ SECRET = "whsec_" + base64.b64encode(b"the secret of an inbox..").decode()
 KINDS = ["github", "stripe", "shopify", "slack", "standard"]
 
 
-def signed(kind, body, identity="1", secret=SECRET, age=0):
+def signed(kind, body, identity="1", secret=SECRET, age=0, now=None):
     """The headers for this body. Stripe and Slack have their id in the body."""
-    now = str(int(time.time()) - age)
+    now = now or str(int(time.time()) - age)
     key = base64.b64decode(secret[6:]) if kind == "standard" else secret.encode()
     lead = {"stripe": f"{now}.", "slack": f"v0:{now}:", "standard": f"{identity}.{now}."}
     digest = hmac.digest(key, lead.get(kind, "").encode() + body, "sha256")
@@ -27,6 +27,10 @@ def signed(kind, body, identity="1", secret=SECRET, age=0):
             "webhook-signature": f"v1,{as_base64}",
         },
     }[kind]
+
+
+def renamed(headers, old, new):
+    return {name.replace(old, new): value for name, value in headers.items()}
 
 
 def event(identity, **more):

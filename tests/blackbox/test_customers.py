@@ -373,3 +373,57 @@ def test_expiry_ends_requests_sessions_and_streams_on_a_follower(new_cluster, tm
     assert lasting.get("/api/topics").status == 200
     assert lasting.get("/api/session").json()["expires_at"] == "2100-01-01T00:00:00.000Z"
     cluster.wait_agreement()
+
+
+# ---- What ends ----
+
+
+def test_a_new_topic_shows_nothing_of_its_namesake(admin, name):
+    admin.topic(name, origin_host="predecessor")
+    old = admin.publisher(f"{NOWHERE}/predecessor", name, seconds_retry=1)["id"]
+    admin.publish_many(list(range(8)), name)
+    wait_until(lambda: admin.publisher_state(old)["state"] == "circuit_open", "its circuit opens")
+    assert admin.post(f"/api/publishers/{old}/replay", {"q": "predecessor"}).status == 202
+    assert admin.delete(f"/api/topics/{name}?force=true").status == 204
+    admin.topic(name)
+    customer = limited(admin, name)
+    new = customer.publisher(f"{NOWHERE}/own", name)["id"]
+    seen, cursor = [], ""
+    while cursor is not None:
+        page = customer.get(f"/api/history?limit=1{cursor and '&cursor='}{cursor}").json()
+        seen += [(each["action"], each["publisher"]) for each in page["data"]]
+        cursor = page["next_cursor"]
+    assert seen == [("created", new), ("created", None)]
+    for path in ("history?type=circuit", f"history?publisher={old}", "replays", "messages"):
+        assert customer.get(f"/api/{path}").json()["data"] == []
+    audit = limited(admin, name, "operate").get("/api/audit").json()["data"]
+    assert [each["action"] for each in audit] == ["publisher.create", "topic.create"]
+    assert b"predecessor" in admin.get(f"/api/history?topic={name}").body
+
+
+@pytest.mark.long
+def test_a_customers_tests_end_whatever_they_wait_for(node, new_receiver):
+    url = new_receiver(hang).url
+    wait_level(node)
+    node.token = new_token(node, "boss", "admin")
+    node.topic()
+    customer = limited(node, "orders")
+
+    def run(options):
+        made = customer.publisher(f"{url}/{len(options)}", seconds_timeout=3600, **options)["id"]
+        with contextlib.closing(customer.connect(timeout=120)) as connection:
+            connection.request("POST", f"/api/publishers/{made}/test", "{}", bearer(customer.token))
+            return json.load(connection.getresponse())["data"]["test"]["class"]
+
+    oauth = {"oauth_token_url": url, "oauth_client_id": "a", "oauth_client_secret": "b"}
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert list(pool.map(run, [{}, oauth])) == ["timeout", "connect"]
+    third = customer.publisher(NOWHERE)["id"]
+    assert customer.post(f"/api/publishers/{third}/test").status == 200
+
+
+def test_the_list_of_tokens_shows_who_may_cancel(admin):
+    new_token(admin, "canceller", "publish", may_cancel=True)
+    title, *rows = command(admin, "token", "list").stdout.splitlines()
+    last = {row.split()[0]: row.split()[-1] for row in rows}
+    assert title.endswith("MAY CANCEL") and last["canceller"] != last["boss"]

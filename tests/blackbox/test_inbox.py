@@ -179,6 +179,11 @@ def test_a_replaced_secret_holds_until_it_is_replaced_again(shared, name):
         ({"inbox": "token", "inbox_id": "a b"}, "inbox_id"),
         ({"inbox": "token", "inbox_id": "authorization"}, "inbox_id"),
         ({"inbox": "github", "inbox_secret": "x", "inbox_id": "/id"}, "inbox_id"),
+        ({"inbox": "hmac", "inbox_secret": "x"}, "inbox_auth_header"),
+        ({"inbox": "token", "inbox_auth_header": "Cookie"}, "inbox_auth_header"),
+        ({"inbox": "token", "inbox_hmac_hash": "sha1"}, "inbox_hmac_hash"),
+        ({"inbox": "token", "inbox_scope": "/a"}, "inbox_scope"),
+        ({"inbox_challenge": "a"}, "inbox_challenge"),
     ],
 )
 def test_wrong_options_are_named(shared, name, options, field):

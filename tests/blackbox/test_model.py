@@ -193,7 +193,8 @@ class Life(RuleBasedStateMachine):
         body = json.dumps(self._payload(message)).encode()
         headers = {
             TENANT: tenant,
-            "x-github-delivery": str(message.number),
+            "x-github-delivery": str(message.number // 4),  # Four hooks share each id.
+            "x-github-hook-id": str(message.number % 4),
             "x-hub-signature-256": "sha256=" + hmac.digest(SECRET.encode(), body, "sha256").hex(),
         }
         for _ in range(times):

@@ -8,6 +8,8 @@ import pytest
 from name_server import NameServer, why_not
 from node import free_port, wait_until
 from receiver import hang, ok
+from test_customers import limited, new_token, patch
+from test_feature_level import wait_level
 from test_https_targets import Secure
 from test_recovery import wait_told
 
@@ -312,3 +314,42 @@ def test_members_by_other_names_are_no_targets(server, request):
     wait_until(
         lambda: tried(ports["member.test"])["class"] == "connect", "the member has moved"
     )
+
+
+def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, request):
+    """Neither by a name, nor over a connection that the vendor has left, nor for a token."""
+    internal, outside = new_receiver(ok), new_receiver(ok, host="127.0.0.2")
+    server.addresses = {"internal.test": ["127.0.0.1"]}
+    flags = ["--target-policy=strict", "--target-allow=127.0.0.0/8", "--customer-allow=127.0.0.2"]
+    vendor = server.make(*flags)
+    request.addfinalizer(vendor.remove)
+    request.addfinalizer(vendor.close)
+    wait_level(vendor.start())
+    vendor.token = new_token(vendor, "boss", "admin")
+    vendor.topic()
+    customer = limited(vendor, "orders")
+    named = f"http://internal.test:{internal.port}"
+    oauth = {"oauth_token_url": named, "oauth_client_id": "a", "oauth_client_secret": "b"}
+    own = vendor.publisher(f"{named}/own")["id"]
+    assert patch(customer, own, description="no new URL").status == 200
+    vendor.publish(1)
+    vendor.wait_backlog(own)
+
+    made = customer.publisher(f"{named}/made")["id"]
+    moved = vendor.publisher(f"{named}/old", active=False)["id"]
+    assert patch(customer, moved, target=f"{named}/moved", active=True).status == 200
+    with_token = customer.publisher(f"{outside.url}/oauth", **oauth)["id"]
+    for each in (made, moved, with_token):
+        error = wait_until(lambda: vendor.publisher_state(each)["last_error"], "it is refused")
+        assert "--customer-allow" in error["text"]
+    for literal in ({"target": internal.url}, {**oauth, "oauth_token_url": internal.url}):
+        assert patch(customer, made, **literal).status == 400
+    vendor.wait_backlog(customer.publisher(outside.url)["id"])
+
+    assert patch(vendor, made, description="no new URL").status == 200
+    assert vendor.stop() == 0
+    vendor.start()
+    assert vendor.post(f"/api/publishers/{made}/test").json()["data"]["test"]["class"] == "policy"
+    assert patch(vendor, made, target=f"{named}/vouched").status == 200
+    vendor.wait_backlog(made)
+    assert [each.path for each in internal.arrived()] == ["/own", "/vouched"]

@@ -17,6 +17,7 @@ from cluster import Cluster, ClusterWriters
 from link_line import link, listed
 from node import BINARY, Node, run_program, wait_until
 from released_data import VERSIONS, tell, told_of, unpack, without_fleeting
+from senders import SECRET, signed
 from test_cancel import cancelled
 from test_filter_holds import publish, replay, tenants
 
@@ -468,3 +469,46 @@ def test_a_released_member_returns_behind_the_rise(old_cluster):
     away.binary = BINARY
     away.start()
     old_cluster.wait_agreement()
+
+
+@needs_released
+def test_ids_of_an_inbox_outlast_the_upgrade(new_node):
+    def post_as(hook, identity):
+        headers = {**signed("github", b"{}", identity), "x-github-hook-id": hook}
+        answer = node.post("/in/in", b"{}", headers)
+        return answer.status, "idempotent-replayed" in answer.headers
+
+    def change(**options):
+        return node.request("PATCH", "/api/topics/in", options)
+
+    def run(binary):
+        node.binary = binary
+        node.start()
+
+    released = f"{FOLDER}/0.4.0/postoffice"
+    node = new_node(start=False)
+    run(released)
+    wait_until(lambda: level(node) == 5, "it has its level")
+    node.topic("postoffice.hold-level")
+    node.topic("in", inbox="github", inbox_secret=SECRET)
+    customer = {"name": "customer", "role": "subscribe", "topics": ["in"]}
+    node.token = node.post("/api/tokens", {"name": "a", "role": "admin"}).json()["data"]["token"]
+    admin, customer = node.token, node.post("/api/tokens", customer).json()["data"]["token"]
+    assert post_as("a", "old") == (200, False)
+    assert node.stop() == 0
+    run(BINARY)  # While the level is held, it stores nothing that the released program cannot read.
+    assert post_as("a", "held") == (200, False)
+    assert change(inbox_secret="another").status == 200
+    assert change(inbox="hmac", inbox_auth_header="x").status == 409
+    node.token = customer
+    node.publisher("http://127.0.0.1:9/", "in", active=False)
+    node.token = admin
+    assert node.stop() == 0
+    run(released)
+    assert post_as("a", "held") == (200, True)
+    assert node.delete("/api/topics/postoffice.hold-level").status == 204
+    assert node.stop() == 0
+    run(BINARY)
+    wait_until(lambda: level(node) == NEWEST_LEVEL, "the level rises")
+    assert [post_as("a", each) for each in ("old", "held")] == [(200, True)] * 2
+    assert [post_as(each, "new") for each in "ab"] == [(200, False)] * 2

@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "base/json_scan.h"
-#include "http/json/inbox_scheme.h"
+#include "http/rules/inbox_scheme.h"
 #include "storage/model/original.h"
 
 /* Nobody can sign without the secret. */
@@ -12,11 +12,11 @@ static void try_signature(enum inbox_kind kind, struct slice input)
                                              [INBOX_STRIPE] = "stripe-signature",
                                              [INBOX_SHOPIFY] = "x-shopify-hmac-sha256",
                                              [INBOX_SLACK] = "x-slack-signature",
-                                             [INBOX_STANDARD] = "webhook-signature"};
+                                             [INBOX_STANDARD] = "webhook-signature", [INBOX_HMAC] = "x-signature"};
     const char *const names[] = {signatures[kind], "x-slack-request-timestamp", "webhook-timestamp",
-                                 "webhook-id"};
+                                 "webhook-id", "svix-signature", "svix-timestamp"};
     enum { FIELDS = sizeof names / sizeof *names };
-    const struct inbox_options inbox = {.kind = kind, .secret = slice_text("whsec_c2VjcmV0")};
+    const struct inbox_options inbox = {.kind = kind, .secret = slice_text("whsec_c2VjcmV0"), .auth_header = slice_text("x-signature"), .hmac_hash = (enum hmac_hash)(input.length % 3), .hmac_encoding = (enum hmac_encoding)(input.length % 2)};
     struct head_field fields[FIELDS];
     for (size_t i = 0; i < FIELDS; i++)
         fields[i] = (struct head_field){slice_text(names[i]), slice_take_until(&input, '\n')};
@@ -49,6 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_body(slice_of(copy, input.length));
     else
         try_signature(which, slice_of(copy, input.length));
+    try_signature(INBOX_HMAC, slice_of(copy, input.length));
     free(copy);
     return 0;
 }

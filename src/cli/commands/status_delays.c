@@ -152,9 +152,11 @@ static bool check_topic(void *groups, const json_t *topic)
     const json_t *recovery = json_object_get(topic, "recovery");
     const json_t *error = json_object_get(recovery, "last_error");
     if (messages > 0 && json_count_of(topic, "publishers") == 0)
-        add_topic(groups, topic,
-                  (struct delay){.waiting = messages, .text = "It has no publisher."},
-                  "publisher create --topic", " --target URL");
+        add_topic(
+            groups, topic, (struct delay){.waiting = messages, .text = "It has no publisher."},
+            "publisher create --topic",
+            json_is_string(json_object_get(topic, "inbox")) ? " --target URL --body-format original"
+                                                            : " --target URL");
     if (json_is_string(error))
         add_topic(groups, topic,
                   (struct delay){.text = strcmp(json_text_of(recovery, "state"), "ok") == 0

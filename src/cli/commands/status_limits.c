@@ -10,6 +10,8 @@ enum { SHOWN_MAX = 5 }; /* Further topics are only counted. */
 struct limits {
     struct client *client;
     unsigned count;
+    unsigned inbox_count;
+    struct encoder inboxes; /* Lines about those that refuse. */
 };
 
 /* Returns the topic's first publisher in this order, until the next request; NULL: it has none. */
@@ -32,7 +34,9 @@ static void explain(struct client *client, const json_t *topic, struct encoder *
     long long id = json_count_of(publisher, "id");
     if (publisher == NULL) {
         encoder_print(text, "it has no publisher");
-        encoder_print(command, "publisher create --topic %s --target URL", name);
+        encoder_print(command, "publisher create --topic %s --target URL%s", name,
+                      json_is_string(json_object_get(topic, "inbox")) ? " --body-format original"
+                                                                      : "");
         return;
     }
     if (json_count_of(publisher, "backlog") > 0) {
@@ -57,12 +61,26 @@ static void explain(struct client *client, const json_t *topic, struct encoder *
     }
 }
 
+static void check_inbox(struct limits *limits, const json_t *topic)
+{
+    const char *name = json_text_of(topic, "name");
+    const char *trouble = json_string_value(json_below(topic, "inbox_requests.trouble"));
+    if (trouble != NULL && topic_name_is_valid(slice_text(name)) &&
+        ++limits->inbox_count <= SHOWN_MAX)
+        encoder_print(&limits->inboxes,
+                      "  topic %s: its inbox %s\n    (`postoffice topic refusals %s')\n", name,
+                      strcmp(trouble, "too_large") == 0 ? "has refused a webhook for its size"
+                                                        : "refuses every webhook",
+                      name);
+}
+
 static bool check_topic(void *context, const json_t *topic)
 {
     struct limits *limits = context;
     struct encoder text = {0};
     struct encoder command = {0};
     struct encoder lines = {0};
+    check_inbox(limits, topic);
     if (!topic_is_nearly_full((uint64_t)json_count_of(topic, "bytes"),
                               (uint64_t)json_count_of(topic, "max_backlog_bytes")) ||
         !topic_name_is_valid(slice_text(json_text_of(topic, "name"))) ||
@@ -89,4 +107,9 @@ void status_print_limits(struct client *client)
     client_each_row(client, NULL, "/api/topics", check_topic, &limits);
     if (limits.count > SHOWN_MAX)
         printf("  and %u more  (`postoffice topic list --json')\n", limits.count - SHOWN_MAX);
+    if (limits.inbox_count > 0)
+        printf("\nWebhooks do not get in:\n%s", encoder_text(&limits.inboxes));
+    if (limits.inbox_count > SHOWN_MAX)
+        printf("  and %u more  (`postoffice topic list --json')\n", limits.inbox_count - SHOWN_MAX);
+    encoder_close(&limits.inboxes);
 }

@@ -1,5 +1,5 @@
-/* status_limits.h - the part of `postoffice status` that names topics near their limits.
- * Thread: main. */
+/* status_limits.h - the part of `postoffice status` that names topics near their limits, and
+ * inboxes that refuse. Thread: main. */
 #ifndef POSTOFFICE_CLI_STATUS_LIMITS_H
 #define POSTOFFICE_CLI_STATUS_LIMITS_H
 

@@ -126,8 +126,11 @@ static const struct subcommand command_create = {
 /* ---- list ---- */
 
 static const struct grid_column columns[] = {
-    {"NAME", "name", VALUE_NAME, 0},      {"ROLE", "role", VALUE_WORD, 0},
-    {"TOPICS", "topics", VALUE_LIMIT, 1}, {"EXPIRES (UTC)", "expires_at", VALUE_TIME, 2},
+    {"NAME", "name", VALUE_NAME, 0},
+    {"ROLE", "role", VALUE_WORD, 0},
+    {"TOPICS", "topics", VALUE_LIMIT, 1},
+    {"EXPIRES (UTC)", "expires_at", VALUE_TIME, 2},
+    {"MAY CANCEL", "may_cancel", VALUE_WORD, 3},
     {NULL, NULL, VALUE_TEXT, 0},
 };
 

@@ -39,6 +39,8 @@ static void show_one(const struct invocation *invocation, const json_t *data)
     json_object_foreach_safe(shown, next, name, value)
     {
         bool empty = json_is_null(value) || (json_is_array(value) && json_array_size(value) == 0);
+        empty |= strncmp(name, "inbox_hmac_", 11) == 0 &&
+                 strcmp(json_text_of(data, "inbox"), "hmac") != 0;
         if (empty && terminal_is_output())
             json_object_del(shown, name);
     }
@@ -140,8 +142,9 @@ static void show_created(const struct invocation *invocation, const json_t *data
     if (options.length > 0)
         outcome_hint("with %s", encoder_text(&options));
     encoder_close(&options);
-    outcome_hint("`postoffice publisher create --topic %s --target URL' subscribes to it",
-                 argument_at(invocation, 0));
+    outcome_hint("`postoffice publisher create --topic %s --target URL%s' subscribes to it",
+                 argument_at(invocation, 0),
+                 json_is_string(json_object_get(data, "inbox")) ? " --body-format original" : "");
     tell_inbox(invocation, data);
 }
 
@@ -157,6 +160,8 @@ static void show_changed(const struct invocation *invocation, const json_t *data
     outcome_print(data, "topic %s is changed: %s", argument_at(invocation, 0),
                   encoder_text(&changes));
     encoder_close(&changes);
+    if (flag_given(invocation, "inbox") && json_is_string(json_object_get(data, "inbox")))
+        outcome_hint("publishers with --body-format original pass its webhooks on unchanged");
     if (flag_given(invocation, "inbox"))
         tell_inbox(invocation, data);
 }
@@ -203,17 +208,19 @@ static const struct flag topic_flags[] = {
     {.name = "inbox",
      .kind = FLAG_CHOICE,
      .value = "KIND",
-     .choices = "github|stripe|shopify|slack|standard|token",
+     .choices = "github|stripe|shopify|slack|standard|token|hmac",
      .place = PLACE_BODY,
      .help = "take webhooks at /in/NAME, signed as by github, stripe, shopify, slack or standard, "
-             "or with a token (default: no inbox)"},
+             "with a token, or with another hmac of the body (default: no inbox)"},
     {.name = "inbox-secret-file",
+     .abbreviation = "inbox-s",
      .kind = FLAG_CREDENTIAL,
      .value = "FILE",
      .place = PLACE_BODY,
      .member = "inbox_secret",
      .help = "a file that holds the secret with which the sender signs"},
     {.name = "inbox-header",
+     .abbreviation = "inbox-h",
      .kind = FLAG_LIST,
      .value = "NAME",
      .place = PLACE_BODY,
@@ -224,7 +231,41 @@ static const struct flag topic_flags[] = {
      .kind = FLAG_TEXT,
      .value = "HEADER|POINTER",
      .place = PLACE_BODY,
-     .help = "with --inbox token: where the id is by which a repetition is known (default: none)"},
+     .help = "with --inbox token or hmac: where the id is by which a repetition is known (default: "
+             "none)"},
+    {.name = "inbox-scope",
+     .kind = FLAG_TEXT,
+     .value = "HEADER|POINTER",
+     .place = PLACE_BODY,
+     .help = "where senders name themselves, if several use the same ids (default: that of "
+             "CloudEvents or Pub/Sub)"},
+    {.name = "inbox-auth-header",
+     .kind = FLAG_TEXT,
+     .value = "NAME",
+     .place = PLACE_BODY,
+     .help = "with --inbox token or hmac: the header that has the token or the signature"},
+    {.name = "inbox-hmac-hash",
+     .kind = FLAG_CHOICE,
+     .value = "sha256|sha1|sha512",
+     .place = PLACE_BODY,
+     .help = "with --inbox hmac: the hash function (default: sha256)"},
+    {.name = "inbox-hmac-prefix",
+     .kind = FLAG_TEXT,
+     .value = "TEXT",
+     .place = PLACE_BODY,
+     .help =
+         "with --inbox hmac: what comes before the signature, such as sha256= (default: nothing)"},
+    {.name = "inbox-hmac-encoding",
+     .kind = FLAG_CHOICE,
+     .value = "hex|base64",
+     .place = PLACE_BODY,
+     .help = "with --inbox hmac: how the signature is written (default: hex)"},
+    {.name = "inbox-challenge",
+     .kind = FLAG_TEXT,
+     .value = "NAME|POINTER",
+     .place = PLACE_BODY,
+     .help = "the parameter, header or field that a sender's check of the URL wants back (default: "
+             "none)"},
     {.name = NULL},
 };
 

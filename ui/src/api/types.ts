@@ -347,7 +347,7 @@ export interface paths {
         put?: never;
         /**
          * Store another sender's webhook as a message
-         * @description The topic's `inbox` says how the request must be signed. An inbox of the kind `token` wants a token that may publish: as Bearer, as the password of Basic, or in the query. Other parameters are ignored.
+         * @description The topic's `inbox` says how the request must be signed. An inbox of the kind `token` wants a token that may publish: as Bearer, as the password of Basic, in its inbox_auth_header, or in the query as `token` or `access_token`. Other parameters are kept. HEAD and OPTIONS get 200, and so does a GET with the inbox_challenge.
          */
         post: operations["postToInbox"];
         delete?: never;
@@ -1126,13 +1126,31 @@ export interface components {
              * @description Opens POST /in/{topic} to this kind of sender. Default: no inbox.
              * @enum {unknown}
              */
-            inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | null;
+            inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
             /** @description The secret with which the sender signs; required except for `token`. It is never shown, and `***` keeps it. A replaced one is accepted for 24 more hours. */
             inbox_secret?: string | null;
             /** @description Headers that become attributes, besides the sender's own. A final * stands for any rest. */
             inbox_headers?: string[] | null;
-            /** @description For `token`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
             inbox_id?: string | null;
+            /** @description With inbox_id: the header or JSON pointer where senders name themselves. An id counts only among requests with the same value. Default: that of CloudEvents or Pub/Sub. */
+            inbox_scope?: string | null;
+            /** @description For `hmac`, where it is required: the header with the signature. For `token`: a header that may have the token. */
+            inbox_auth_header?: string | null;
+            /**
+             * @description For `hmac`. Default: sha256.
+             * @enum {unknown}
+             */
+            inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
+            /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
+            inbox_hmac_prefix?: string | null;
+            /**
+             * @description For `hmac`. Default: hex.
+             * @enum {unknown}
+             */
+            inbox_hmac_encoding?: "hex" | "base64" | null;
+            /** @description The query parameter, header or JSON pointer whose value is sent back as plain text, for senders that check the URL. Default: none. */
+            inbox_challenge?: string | null;
             /** @description JSON pointers into payloads; searches by these fields are fast. */
             indexed_fields?: string[] | null;
         };
@@ -1157,13 +1175,33 @@ export interface components {
              * @description Opens POST /in/{topic} to this kind of sender. Default: no inbox.
              * @enum {unknown}
              */
-            inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | null;
+            inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
             /** @description The secret with which the sender signs; required except for `token`. It is never shown, and `***` keeps it. A replaced one is accepted for 24 more hours. */
             inbox_secret?: string | null;
             /** @description Headers that become attributes, besides the sender's own. A final * stands for any rest. */
             inbox_headers?: string[] | null;
-            /** @description For `token`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
             inbox_id?: string | null;
+            /** @description With inbox_id: the header or JSON pointer where senders name themselves. An id counts only among requests with the same value. Default: that of CloudEvents or Pub/Sub. */
+            inbox_scope?: string | null;
+            /** @description For `hmac`, where it is required: the header with the signature. For `token`: a header that may have the token. */
+            inbox_auth_header?: string | null;
+            /**
+             * @description For `hmac`. Default: sha256.
+             * @enum {unknown}
+             */
+            inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
+            /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
+            inbox_hmac_prefix?: string | null;
+            /**
+             * @description For `hmac`. Default: hex.
+             * @enum {unknown}
+             */
+            inbox_hmac_encoding?: "hex" | "base64" | null;
+            /** @description The query parameter, header or JSON pointer whose value is sent back as plain text, for senders that check the URL. Default: none. */
+            inbox_challenge?: string | null;
+            /** @description Refuses an inbox_secret that the topic has had before. Definitions set it. */
+            refuse_replaced_secret?: boolean | null;
             /** @description JSON pointers into payloads; searches by these fields are fast. */
             indexed_fields?: string[] | null;
         };
@@ -1182,11 +1220,27 @@ export interface components {
             default_backlog_bytes?: number;
             indexed_fields: string[];
             /** @enum {unknown} */
-            inbox: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | null;
+            inbox: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
             /** @enum {unknown} */
             inbox_secret: "***" | null;
             inbox_headers: string[];
             inbox_id: string | null;
+            inbox_scope: string | null;
+            inbox_auth_header: string | null;
+            /** @enum {unknown} */
+            inbox_hmac_hash: "sha256" | "sha1" | "sha512";
+            inbox_hmac_prefix: string | null;
+            /** @enum {unknown} */
+            inbox_hmac_encoding: "hex" | "base64";
+            inbox_challenge: string | null;
+            /** @description What its inbox has answered on all nodes, since the leader's process has started. Null without an inbox, and in a local read. */
+            inbox_requests?: {
+                stored: number;
+                repeated: number;
+                refused: number;
+                /** @enum {unknown} */
+                trouble: "only_refuses" | "too_large" | null;
+            } | null;
             /** Format: date-time */
             created_at: string;
             /** @description Number of messages that are kept. */
@@ -3381,7 +3435,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Stored, now or by an earlier request with the same id. The body is empty, except for Slack's challenge. */
+            /** @description Stored, now or by an earlier request with the same id. The body is empty, except for a challenge. */
             200: {
                 headers: {
                     /** @description true: this is the answer to an earlier request with the same key. */
@@ -5040,6 +5094,8 @@ export interface operations {
                 "postoffice-replay"?: number;
                 /** @description For a message from an inbox: when it was stored. */
                 "postoffice-received-at"?: string;
+                /** @description For a message from an inbox: the query of its URL, without tokens. */
+                "postoffice-query"?: string;
                 /** @description This is a test message. */
                 "postoffice-test"?: "true";
                 /** @description From the request that published the message. */

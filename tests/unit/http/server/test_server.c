@@ -238,10 +238,12 @@ static void test_topics(void **state)
                 "\"recovery_enabled\":false,\"retention_seconds\":null,"
                 "\"max_backlog_bytes\":null,\"indexed_fields\":[],\"when_full\":\"refuse\","
                 "\"inbox\":null,\"inbox_secret\":null,\"inbox_headers\":[],\"inbox_id\":null,"
-                "\"max_publishers\":null,"
+                "\"max_publishers\":null,\"inbox_scope\":null,\"inbox_auth_header\":null,"
+                "\"inbox_hmac_hash\":\"sha256\",\"inbox_hmac_prefix\":null,"
+                "\"inbox_hmac_encoding\":\"hex\",\"inbox_challenge\":null,"
                 "\"created_at\":\"2023-11-14T22:13:20.123Z\",\"messages\":5,"
                 "\"scheduled\":0,\"bytes\":0,"
-                "\"publishers\":2,\"recovery\":null,"
+                "\"publishers\":2,\"recovery\":null,\"inbox_requests\":null,"
                 "\"published_per_second\":null}}");
     house.fake.code = ERR_EXISTS;
     house.fake.field = "name";

@@ -74,6 +74,31 @@ static uint64_t messages(struct post *post)
 
 /* ---- Once ---- */
 
+static int post_webhook(struct post *post, uint64_t time_ms, uint8_t route, const char *key)
+{
+    const struct idempotency request = {.scope = 1, .route = route, .key = slice_text(key)};
+    encode_messages_once(&post->entry, time_ms, &request, 1, 1, "{}");
+    return fixture_apply_one(&post->fixture, &post->entry).code;
+}
+
+static void test_an_id_without_a_scope_counts_for_all_senders_for_its_day(void **state)
+{
+    enum { SCOPED = IDEMPOTENT_INBOX_SCOPED };
+    struct post post;
+    (void)state;
+    open_post(&post);
+    assert_int_equal(post_webhook(&post, BEGIN_MS, IDEMPOTENT_INBOX, "old"), 0);
+    assert_int_equal(post_webhook(&post, BEGIN_MS, SCOPED, "old sender1"), ERR_EXISTS);
+    assert_int_equal(post_webhook(&post, BEGIN_MS, SCOPED, "new sender1"), 0);
+    assert_int_equal(post_webhook(&post, BEGIN_MS, SCOPED, "new sender2"), 0);
+    assert_int_equal(post_webhook(&post, BEGIN_MS, SCOPED, "new sender2"), ERR_EXISTS);
+    assert_int_equal(messages(&post), 3);
+    assert_int_equal(post_webhook(&post, BEGIN_MS + KEPT_MS - 1, SCOPED, "old sender2"),
+                     ERR_EXISTS);
+    assert_int_equal(post_webhook(&post, BEGIN_MS + KEPT_MS, SCOPED, "old sender2"), 0);
+    close_post(&post);
+}
+
 static void test_a_replay_answers_as_the_first_time(void **state)
 {
     struct post post;
@@ -398,6 +423,7 @@ static void test_the_state_of_a_history_is_frozen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_id_without_a_scope_counts_for_all_senders_for_its_day),
         cmocka_unit_test(test_a_replay_answers_as_the_first_time),
         cmocka_unit_test(test_racing_requests_make_one_message),
         cmocka_unit_test(test_another_body_is_a_conflict),

@@ -1,0 +1,140 @@
+#include "http/rules/limited.h"
+
+#include "base/bounds.h"
+#include "storage/model/feature_level.h"
+
+#include <assert.h>
+
+#define NEEDS_UNLIMITED ": this needs a token that is not limited to topics."
+
+/* ---- What it sees ---- */
+
+bool limited_has_topic(struct slice topics, struct slice topic)
+{
+    return topics.length == 0 || text_list_has(topics, topic);
+}
+
+/* Other customers' topics may share an origin host or a sender. */
+bool limited_sees_sources(enum role role)
+{
+    return role != ROLE_SUBSCRIBE;
+}
+
+void limited_hide_topic(enum role role, struct topic_options *options)
+{
+    if (limited_sees_sources(role))
+        return;
+    options->origin_host = slice_of(NULL, 0);
+    options->recovery_enabled = false;
+    options->inbox = (struct inbox_options){0};
+}
+
+/* ---- Topics ---- */
+
+/* 0 is no limit. */
+static bool is_lifted(uint64_t old, uint64_t new)
+{
+    return old != 0 && (new == 0 || new > old);
+}
+
+static bool lifts_any(const struct topic_options *old, const struct topic_options *new)
+{
+    return is_lifted(old->max_backlog_bytes, new->max_backlog_bytes) ||
+           is_lifted(old->max_publishers, new->max_publishers);
+}
+
+bool limited_owns_limits(enum role limited, uint32_t level, uint64_t default_bytes,
+                         const struct topic_options *old, const struct topic_options *new)
+{
+    const struct topic_options defaults = {.max_backlog_bytes = default_bytes};
+    return limited != 0 && level >= FEATURE_LEVEL_CUSTOMERS &&
+           (old == NULL || old->limits_are_own || !lifts_any(old, &defaults)) &&
+           lifts_any(new, &defaults);
+}
+
+/* A topic that is deleted and created again would have the defaults. */
+const char *limited_topic_change(enum role limited, uint64_t default_bytes,
+                                 const struct topic_options *old, const struct topic_options *new)
+{
+    const struct topic_options defaults = {.max_backlog_bytes = default_bytes};
+    const struct topic_options *before = old != NULL ? old : &defaults;
+    const struct topic_options *after = new != NULL ? new : &defaults;
+    bool bytes = is_lifted(before->max_backlog_bytes, after->max_backlog_bytes);
+    if (limited == 0 || !lifts_any(before, after) ||
+        (before->limits_are_own && !lifts_any(&defaults, after)))
+        return NULL;
+    if (new == NULL)
+        return "Deleting the topic would remove its limits" NEEDS_UNLIMITED;
+    return bytes ? "The topic would get a higher max_backlog_bytes, or none" NEEDS_UNLIMITED
+                 : "The topic would get a higher max_publishers, or none" NEEDS_UNLIMITED;
+}
+
+/* ---- Publishers ---- */
+
+const char *limited_publisher_use(enum role limited, uint32_t types)
+{
+    return limited == ROLE_SUBSCRIBE && (types & ~(1u << PUBLISHER_HTTP)) != 0
+               ? "The role subscribe may do this only for a publisher of type http."
+               : NULL;
+}
+
+const char *limited_publisher_creation(enum role limited, enum publisher_type type)
+{
+    if (limited != 0 && type == PUBLISHER_PUBSUB)
+        return "A publisher of type pubsub uses the node's own credentials" NEEDS_UNLIMITED;
+    return limited_publisher_use(limited, 1u << type);
+}
+
+const char *limited_publisher_change(enum role limited, const struct publisher_options *old,
+                                     const struct publisher_options *new)
+{
+    static_assert(CUSTOMER_IN_FLIGHT == 16, "as the text says");
+    if (limited == ROLE_SUBSCRIBE && new->max_in_flight > CUSTOMER_IN_FLIGHT &&
+        (old == NULL || new->max_in_flight > old->max_in_flight))
+        return "The role subscribe cannot raise max_in_flight above 16.";
+    if (limited != 0 && new->type == PUBLISHER_PUBSUB && old != NULL &&
+        !slice_equal(old->target, new->target))
+        return "The node's own credentials would be used for another target" NEEDS_UNLIMITED;
+    return NULL;
+}
+
+uint32_t limited_publishers_max(enum role limited, const struct topic_options *topic)
+{
+    return topic->max_publishers == 0 && limited == ROLE_SUBSCRIBE ? CUSTOMER_PUBLISHERS
+                                                                   : topic->max_publishers;
+}
+
+/* The path of a link names a topic, which need not be one of the caller's. */
+bool limited_moves_credentials(enum role limited, enum publisher_type type)
+{
+    return limited == 0 || (limited != ROLE_SUBSCRIBE && type != PUBLISHER_LINK);
+}
+
+void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,
+                            struct publisher_options *new)
+{
+    if (level < FEATURE_LEVEL_CUSTOMER_URLS)
+        return;
+    bool has_server = new->oauth_token_url.length > 0;
+    bool sets_target = old == NULL || !slice_equal(old->target, new->target);
+    bool sets_server =
+        has_server && (old == NULL || !slice_equal(old->oauth_token_url, new->oauth_token_url));
+    if (limited == ROLE_SUBSCRIBE) {
+        new->url_is_customers |= sets_target || sets_server;
+        new->is_customers |= sets_target || sets_server || old->body_format != new->body_format;
+    } else if (sets_target && (sets_server || !has_server)) {
+        new->url_is_customers = false;
+    }
+}
+
+/* ---- Shares of the node ---- */
+
+bool limited_has_share(enum role role)
+{
+    return role == ROLE_SUBSCRIBE;
+}
+
+bool limited_admits_stream(uint32_t customers, uint32_t own)
+{
+    return customers < BOUND_CUSTOMER_STREAMS && own < BOUND_CUSTOMER_STREAMS_EACH;
+}

@@ -1,0 +1,16 @@
+/* inbox_checks.h - answers the requests by which senders check an inbox's URL. They carry no event,
+ * so nothing is stored. Thread: the loop. */
+#ifndef POSTOFFICE_HTTP_INBOX_CHECKS_H
+#define POSTOFFICE_HTTP_INBOX_CHECKS_H
+
+#include "http/server/request.h"
+
+/* These return whether they have answered. The first is for anybody's request, with any method; the
+ * second for one whose token or signature is right. */
+bool inbox_answer_open_check(struct request *request, const struct inbox_options *inbox);
+bool inbox_answer_signed_check(struct request *request, const struct inbox_options *inbox);
+
+/* Answers a stored request with 200, and with its challenge if it has one. */
+void inbox_answer_stored(struct request *request, const struct inbox_options *inbox);
+
+#endif

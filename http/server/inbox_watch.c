@@ -1,0 +1,242 @@
+#include "http/server/inbox_watch.h"
+
+#include "base/bounds.h"
+#include "base/memory.h"
+#include "base/serialize.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum {
+    REFUSALS_IN_A_ROW = 5,
+    PATIENCE_MS = 10 * 1000, /* From the first of them; longer than an election. */
+    USUAL_GAPS = 3,
+    HOUR_MS = 3600 * 1000,
+    DAY_MS = 24 * HOUR_MS,
+};
+
+struct counts {
+    uint64_t stored;
+    uint64_t repeated;
+    uint64_t refused;
+    /* Of the refused ones: */
+    uint64_t senders;   /* those that resemble the sender's, */
+    uint64_t strangers; /* other requests without a proof, */
+    uint64_t too_large; /* and the sender's that were too large. */
+};
+
+struct inbox {
+    uint64_t own[INBOX_RESULTS];
+    struct counts news;
+    struct counts all;
+    uint64_t taken_ms; /* 0: never, here and below. */
+    uint64_t gap_ms;   /* The longest recent time between taken requests. */
+    uint64_t in_a_row;
+    uint64_t first_refused_ms; /* Of that row. */
+    uint64_t last_refused_ms;
+    uint64_t too_large_ms;
+    uint64_t reported_ms[TROUBLE_TOO_LARGE + 1];
+};
+
+const char *inbox_trouble_text(enum inbox_trouble trouble)
+{
+    static const char *const texts[] = {NULL, "only_refuses", "too_large"};
+    return texts[trouble];
+}
+
+void inbox_watch_close(struct inbox_watch *watch)
+{
+    struct inbox *inbox;
+    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;)
+        free(inbox);
+    table_close(&watch->inboxes);
+}
+
+/* ---- Counting ---- */
+
+static struct inbox *inbox_of(struct inbox_watch *watch, uint32_t topic_id)
+{
+    struct inbox *inbox = table_get(&watch->inboxes, topic_id);
+    if (inbox == NULL) {
+        inbox = memory_new_zeroed(1, sizeof *inbox);
+        table_set(&watch->inboxes, topic_id, inbox);
+    }
+    return inbox;
+}
+
+static void counts_add(struct counts *sum, const struct counts *more)
+{
+    sum->stored += more->stored;
+    sum->repeated += more->repeated;
+    sum->refused += more->refused;
+    sum->senders += more->senders;
+    sum->strangers += more->strangers;
+    sum->too_large += more->too_large;
+}
+
+static bool is_within(uint64_t then_ms, uint64_t span_ms, uint64_t now_ms)
+{
+    return then_ms != 0 && now_ms < then_ms + span_ms;
+}
+
+/* A long gap is forgotten with time, not with the requests of a burst. */
+static void note_taken(struct inbox *inbox, uint64_t now_ms)
+{
+    uint64_t gap_ms = inbox->taken_ms == 0 ? 0 : now_ms - inbox->taken_ms;
+    uint64_t fade_ms = now_ms / 64 - inbox->taken_ms / 64;
+    if (gap_ms > HOUR_MS / USUAL_GAPS)
+        gap_ms = HOUR_MS / USUAL_GAPS;
+    inbox->gap_ms = inbox->gap_ms > gap_ms + fade_ms ? inbox->gap_ms - fade_ms : gap_ms;
+    inbox->taken_ms = now_ms;
+    inbox->in_a_row = 0;
+}
+
+static void note(struct inbox *inbox, const struct counts *counts, uint64_t now_ms)
+{
+    uint64_t refused =
+        counts->senders + (is_within(inbox->taken_ms, DAY_MS, now_ms) ? 0 : counts->strangers);
+    counts_add(&inbox->all, counts);
+    if (counts->too_large > 0)
+        inbox->too_large_ms = now_ms;
+    if (refused > 0) {
+        if (inbox->in_a_row == 0)
+            inbox->first_refused_ms = now_ms;
+        inbox->in_a_row += refused;
+        inbox->last_refused_ms = now_ms;
+    }
+    if (counts->stored + counts->repeated > 0)
+        note_taken(inbox, now_ms);
+}
+
+void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
+                       enum inbox_result result, bool resembles_sender, uint64_t now_ms)
+{
+    struct inbox *inbox = inbox_of(watch, topic->id);
+    const struct counts counts = {.stored = result == INBOX_STORED,
+                                  .repeated = result == INBOX_REPEATED,
+                                  .refused = result > INBOX_REPEATED,
+                                  .senders = result > INBOX_REPEATED && resembles_sender,
+                                  .strangers = result == INBOX_UNAUTHORIZED && !resembles_sender,
+                                  .too_large = result == INBOX_TOO_LARGE && resembles_sender};
+    inbox->own[result]++;
+    counts_add(&inbox->news, &counts);
+    note(inbox, &counts, now_ms);
+}
+
+/* ---- Other nodes ---- */
+
+static void news_serialize(struct serializer *s, uint32_t *topic_id, struct counts *counts)
+{
+    serialize_u32(s, topic_id);
+    serialize_u64(s, &counts->stored);
+    serialize_u64(s, &counts->repeated);
+    serialize_u64(s, &counts->refused);
+    serialize_u64(s, &counts->senders);
+    serialize_u64(s, &counts->strangers);
+    serialize_u64(s, &counts->too_large);
+}
+
+void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out)
+{
+    struct inbox *inbox;
+    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;) {
+        if (inbox->news.stored + inbox->news.repeated + inbox->news.refused > 0)
+            news_serialize(&(struct serializer){.out = out}, &id, &inbox->news);
+        inbox->news = (struct counts){0};
+    }
+}
+
+void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t now_ms)
+{
+    struct decoder in = decoder_of(news);
+    while (decoder_left(&in) > 0) {
+        struct counts counts = {0};
+        uint32_t id = 0;
+        news_serialize(&(struct serializer){.in = &in}, &id, &counts);
+        if (!in.failed && watch->find(watch->context, id) != NULL)
+            note(inbox_of(watch, id), &counts, now_ms);
+    }
+}
+
+/* ---- Judging ---- */
+
+static enum inbox_trouble trouble_of(const struct inbox *inbox, uint64_t now_ms)
+{
+    if (inbox->in_a_row >= REFUSALS_IN_A_ROW &&
+        !is_within(inbox->first_refused_ms, PATIENCE_MS, now_ms) &&
+        !is_within(inbox->taken_ms, USUAL_GAPS * inbox->gap_ms, now_ms) &&
+        is_within(inbox->last_refused_ms, DAY_MS, now_ms))
+        return TROUBLE_ONLY_REFUSES;
+    return is_within(inbox->too_large_ms, HOUR_MS, now_ms) ? TROUBLE_TOO_LARGE : TROUBLE_NONE;
+}
+
+void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *report,
+                      void *context)
+{
+    struct inbox *inbox;
+    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;) {
+        const struct topic *topic = watch->find(watch->context, id);
+        enum inbox_trouble trouble = trouble_of(inbox, now_ms);
+        uint64_t *reported_ms = &inbox->reported_ms[trouble];
+        if (topic == NULL || topic->options.inbox.kind == INBOX_NONE) {
+            table_set(&watch->inboxes, id, NULL);
+            free(inbox);
+        } else if (trouble != TROUBLE_NONE && inbox->last_refused_ms > *reported_ms &&
+                   !is_within(*reported_ms, HOUR_MS, now_ms)) {
+            *reported_ms = now_ms;
+            report(context, topic, trouble);
+        }
+    }
+}
+
+/* ---- Writing ---- */
+
+void inbox_watch_write(const struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms,
+                       struct json_writer *json)
+{
+    static const struct inbox unused;
+    const struct inbox *inbox = table_get(&watch->inboxes, topic_id);
+    if (inbox == NULL)
+        inbox = &unused;
+    json_write_begin(json, '{');
+    json_member_u64(json, "stored", inbox->all.stored);
+    json_member_u64(json, "repeated", inbox->all.repeated);
+    json_member_u64(json, "refused", inbox->all.refused);
+    json_member_string(json, "trouble", inbox_trouble_text(trouble_of(inbox, now_ms)));
+    json_write_end(json, '}');
+}
+
+/* A topic's name needs no escapes. */
+static void write_series(struct encoder *out, const char *family, const struct topic *topic,
+                         const char *label, const char *text, uint64_t value)
+{
+    if (topic != NULL)
+        encoder_print(out, "postoffice_inbox_%s{topic=\"%.*s\",%s=\"%s\"} %" PRIu64 "\n", family,
+                      (int)topic->options.name.length, (const char *)topic->options.name.data,
+                      label, text, value);
+}
+
+void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
+                               struct encoder *out)
+{
+    static const char *const results[INBOX_RESULTS] = {
+        "stored", "repeated", "unauthorized", "too_large", "bad_request", "unavailable", "full"};
+    const struct inbox *inbox;
+    encoder_print(
+        out,
+        "# HELP postoffice_inbox_requests_total Requests to an inbox that this node has answered.\n"
+        "# TYPE postoffice_inbox_requests_total counter\n");
+    for (uint32_t id = 0, count = 0;
+         count < BOUND_INBOX_REFUSING && (inbox = table_next(&watch->inboxes, &id)) != NULL;
+         count++)
+        for (size_t i = 0; i < INBOX_RESULTS; i++)
+            write_series(out, "requests_total", watch->find(watch->context, id), "result",
+                         results[i], inbox->own[i]);
+    encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that only refuses, or has "
+                       "refused a request for its size in the last hour.\n"
+                       "# TYPE postoffice_inbox_trouble gauge\n");
+    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;)
+        if (trouble_of(inbox, now_ms) != TROUBLE_NONE)
+            write_series(out, "trouble", watch->find(watch->context, id), "cause",
+                         inbox_trouble_text(trouble_of(inbox, now_ms)), 1);
+}

@@ -1,0 +1,64 @@
+/* inbox_watch.h - counts what each inbox answers, and finds those that lose their sender's requests.
+ *
+ * An inbox *only refuses* after several refusals in a row, once it has taken nothing for much longer
+ * than is usual for it. So noise between good requests raises nothing. Requests that do not resemble
+ * the sender's count only while nothing has been taken for a day: the kind of inbox may be wrong.
+ *
+ * Each node tells the other members what it has counted since its last news, so all judge alike:
+ *
+ *     news   {topic u32 | stored | repeated | refused | the sender's | strangers' | too large}...
+ *                                                                                  (counts: u64)
+ *
+ * All is in memory. Times are monotonic. No I/O. Thread: the loop. */
+#ifndef POSTOFFICE_HTTP_INBOX_WATCH_H
+#define POSTOFFICE_HTTP_INBOX_WATCH_H
+
+#include "base/json_write.h"
+#include "base/table.h"
+#include "storage/model/model.h"
+
+enum inbox_result {
+    INBOX_STORED,
+    INBOX_REPEATED,
+    INBOX_UNAUTHORIZED, /* This and the rest are refusals. */
+    INBOX_TOO_LARGE,
+    INBOX_BAD_REQUEST,
+    INBOX_UNAVAILABLE,
+    INBOX_FULL,
+    INBOX_RESULTS,
+};
+
+enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE };
+/* Returns its name in the API; NULL for none. */
+const char *inbox_trouble_text(enum inbox_trouble trouble);
+
+struct inbox_watch {
+    struct table inboxes; /* By topic: those that have had a request. */
+    /* Returns the topic with this id, or NULL. */
+    const struct topic *(*find)(void *context, uint32_t id);
+    void *context;
+};
+void inbox_watch_close(struct inbox_watch *watch);
+
+/* Counts an answer of this node. */
+void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
+                       enum inbox_result result, bool resembles_sender, uint64_t now_ms);
+
+void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
+/* Takes in another node's news, as far as they are well-formed. */
+void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t now_ms);
+
+/* Reports each trouble when it begins, and once an hour while further requests are refused. Forgets
+ * inboxes that are gone. Call it once a second. */
+typedef void inbox_report(void *context, const struct topic *topic, enum inbox_trouble trouble);
+void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *report,
+                      void *context);
+
+/* Writes the counts of all nodes, and the trouble, as an object. */
+void inbox_watch_write(const struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms,
+                       struct json_writer *json);
+/* Writes the counts of this node, and the troubles, for Prometheus. */
+void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
+                               struct encoder *out);
+
+#endif
