@@ -15,7 +15,7 @@ import { leaderless, lostSince, stream } from './state/connection.ts'
 import { heldUp, useHealth, useLongestWaiting } from './state/overall.ts'
 import { useResource } from './state/resource.ts'
 import { arrivals, go, here, title } from './state/route.ts'
-import { may, seesAll, session, signOut, type Role } from './state/session.ts'
+import { isCustomer, may, seesAll, session, signOut, type Role } from './state/session.ts'
 import { leave } from './state/unsaved.ts'
 import { age } from './words/duration.ts'
 import { count, counted } from './words/number.ts'
@@ -33,6 +33,7 @@ function Entries(props: { entries: Entry[] }) {
     return (
         <ul>
             {props.entries
+                .filter((entry) => entry.path !== 'reference' || !isCustomer.value)
                 .filter((entry) => may(entry.role) && (entry.all !== true || seesAll.value))
                 .map((entry) => (
                     <li key={entry.path}>
@@ -93,6 +94,7 @@ function Pages() {
 
 function Connection() {
     const node = session.value?.node ?? 0
+    const from = isCustomer.value ? '' : ` from node ${node}`
     if (lostSince.value !== undefined) {
         return (
             <State mark="ring" tone="soft">
@@ -109,11 +111,11 @@ function Connection() {
     }
     return stream.value === 'live' ? (
         <State mark="disc" tone="good">
-            Live from node {node}
+            Live{from}
         </State>
     ) : (
         <State mark="clock" tone="soft">
-            Every 5 s from node {node}
+            Every 5 s{from}
         </State>
     )
 }

@@ -149,7 +149,7 @@ function App() {
     if (known === undefined) {
         return sessionProblem.value === undefined ? null : (
             <p class="door" role="alert">
-                This node does not answer. Trying again.
+                Postoffice does not answer. Trying again.
             </p>
         )
     }

@@ -10,7 +10,7 @@ import { SentHeaders } from '../parts/sent-headers.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { refreshAll } from '../state/resource.ts'
-import { mayManage } from '../state/session.ts'
+import { askSupport, forReader, mayManage } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { duration } from '../words/duration.ts'
 import { explained, settled } from '../words/explained.ts'
@@ -149,7 +149,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
             </p>
             {explanation?.diagnosis == null ? null : (
                 <p class="soft">
-                    {explanation.diagnosis.text} {explanation.diagnosis.advice}
+                    {explanation.diagnosis.text} {forReader(explanation.diagnosis.advice, askSupport)}
                 </p>
             )}
             {!failedBefore ? null : (

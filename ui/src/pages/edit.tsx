@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Problem } from '../api/problem.ts'
 import { ask, askWhole } from '../api/request.ts'
-import type { Publisher, Topic } from '../api/schema.ts'
+import type { Page, Publisher, Topic } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { faultOf } from '../parts/field.tsx'
 import { Options, readForm, textsOf, withoutSecrets, type Option, type Values } from '../parts/form.tsx'
@@ -14,6 +14,7 @@ import { useUnsaved } from '../state/unsaved.ts'
 import { differences } from '../words/difference.ts'
 import { counted } from '../words/number.ts'
 import { publisherName, topicPage } from '../words/target.ts'
+import { endpointOptions, newSecret, SigningSecret } from './endpoint.tsx'
 import { MissingPublisher, MissingTopic } from './missing.tsx'
 import { publisherOptions, topicOptions } from './options.ts'
 
@@ -64,14 +65,23 @@ function Create(props: {
     submit: (body: Body) => Promise<void>
     button: string
     back: string
+    /** Gives values for fields that were left alone. Those stand before the fold. */
+    propose?: (texts: Values) => Values
+    children?: preact.ComponentChildren
 }) {
-    const [texts, setTexts] = useState(props.start)
+    const [typed, setTyped] = useState<Values>({})
+    const proposed = props.propose?.({ ...props.start, ...typed }) ?? {}
+    const texts = { ...props.start, ...proposed, ...typed }
+    const setTexts = (next: Values): void => {
+        const changed = Object.entries(next).filter(([name, text]) => text !== texts[name])
+        setTyped({ ...typed, ...Object.fromEntries(changed) })
+    }
     const { busy, problem, run } = useAction()
     const read = readForm(props.options, texts, textsOf(props.options, {}))
     const [shown, setShown] = useState<Record<string, string>>({})
     const [sent, setSent] = useState(texts)
     const form = useFirstFault(problem ?? shown)
-    useUnsaved(differs(texts, props.start))
+    useUnsaved(differs(typed, props.start))
     return (
         <form
             ref={form}
@@ -85,11 +95,13 @@ function Create(props: {
             }}
         >
             <Options
-                options={props.options}
+                options={props.options.map((one) => (one.name in proposed ? { ...one, first: true } : one))}
                 texts={texts}
                 onChange={setTexts}
                 faults={current({ ...faultsOf(props.options, problem), ...shown }, sent, texts)}
-            />
+            >
+                {props.children}
+            </Options>
             {placed(props.options, problem) ? null : <Trouble problem={problem} />}
             <div class="actions">
                 <a class="button" href={props.back} data-sure>
@@ -215,10 +227,8 @@ function Edit<T extends object>(props: {
 
 /** Leaves out the types that one may not create, and the question if only one is left. */
 function allowed(options: Option[]): Option[] {
+    if (isCustomer.value) return endpointOptions(options, session.value?.topics ?? [])
     return options.flatMap((option) => {
-        if (option.name === 'max_in_flight' && isCustomer.value) return { ...option, hint: 'At most 16.' }
-        if (option.name === 'target' && isCustomer.value) return { ...option, hint: 'The URL of your endpoint.' }
-        if (option.name === 'chunk_size' && isCustomer.value) return []
         if (option.name !== 'type') return option
         const choices = (option.choices ?? []).filter(([type]) => mayCreate(type))
         return choices.length > 1 ? { ...option, choices } : []
@@ -227,21 +237,28 @@ function allowed(options: Option[]): Option[] {
 
 export function NewPublisher() {
     const own = session.value?.topics ?? []
-    const topic = here.value.query.get('topic') ?? (own.length === 1 ? own[0] : undefined) ?? ''
+    const topic = here.value.query.get('topic') ?? (own.length === 1 || isCustomer.value ? own[0] : undefined) ?? ''
+    const [secret] = useState(newSecret)
+    const topics = useResource<Page<Topic>>('api/topics', { limit: 1000 }, { on: ['topic'] }).data.value?.data ?? []
+    const getsWebhooks = (texts: Values): boolean =>
+        texts.type === 'http' && topics.some((one) => one.name === texts.topic?.trim() && one.inbox != null)
     return (
         <>
             <h1 tabIndex={-1}>New publisher</h1>
             <Create
                 options={allowed(publisherOptions)}
                 start={{ ...textsOf(publisherOptions, {}), topic, type: 'http' }}
-                always={{ active: true }}
+                always={isCustomer.value ? { active: true, topic, secret } : { active: true }}
+                propose={(texts) => (getsWebhooks(texts) ? { body_format: 'original' } : {})}
                 submit={async (body) => {
                     const made = await ask<Publisher>('api/publishers', { method: 'POST', body })
                     go(`publishers/${made.id}`, { sure: true })
                 }}
                 button="Create publisher"
                 back="publishers"
-            />
+            >
+                {isCustomer.value ? <SigningSecret secret={secret} /> : null}
+            </Create>
         </>
     )
 }

@@ -6,6 +6,7 @@ import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
 import { wholeAddress } from '../state/route.ts'
+import { inboxTrouble } from '../words/inbox.ts'
 import { bytes, count } from '../words/number.ts'
 import { inboxKinds } from './options.ts'
 
@@ -59,12 +60,18 @@ export function Inbox({ topic }: { topic: Topic }) {
     const name = encodeURIComponent(topic.name)
     const refusals = useResource<{ data: Refusal[] }>(`api/topics/${name}/refusals`, {}, { poll: true })
     const address = wholeAddress(`in/${name}`)
+    const requests = topic.inbox_requests
     return (
         <>
             <section aria-labelledby="inbox">
                 <div class="head">
                     <h2 id="inbox">Its inbox</h2>
                 </div>
+                {inboxTrouble(topic) === undefined ? null : (
+                    <p class="notice" role="status">
+                        {inboxTrouble(topic)}
+                    </p>
+                )}
                 <dl class="facts">
                     <dt>Takes webhooks from</dt>
                     <dd>{inboxKinds.find(([kind]) => kind === topic.inbox)?.[1]}</dd>
@@ -72,6 +79,15 @@ export function Inbox({ topic }: { topic: Topic }) {
                     <dd>
                         <code>{address}</code> <Copy text={address}>Copy</Copy>
                     </dd>
+                    {requests == null ? null : (
+                        <>
+                            <dt>Since the leader’s start</dt>
+                            <dd>
+                                {count(requests.stored)} stored, {count(requests.repeated)} repeated,{' '}
+                                {count(requests.refused)} refused
+                            </dd>
+                        </>
+                    )}
                     {topic.inbox_id === null ? null : (
                         <>
                             <dt>Id of a webhook</dt>

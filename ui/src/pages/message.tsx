@@ -48,7 +48,7 @@ function Way(props: { message: Message }) {
                 {copies === null
                     ? 'on disk'
                     : `on ${copies.length === 1 ? 'node' : 'nodes'} ${list(copies)}`}
-                <small>{all ? 'all nodes of the cluster' : 'on disk'}</small>
+                {copies === null ? null : <small>{all ? 'all nodes of the cluster' : 'on disk'}</small>}
             </li>
             <li>
                 <small>Delivered</small>

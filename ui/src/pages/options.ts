@@ -1,5 +1,5 @@
 /* The options of publishers and topics, as the forms show them. */
-import type { Option } from '../parts/form.tsx'
+import type { Option, Values } from '../parts/form.tsx'
 
 export const publisherOptions: Option[] = [
     {
@@ -266,9 +266,12 @@ export const inboxKinds: [string, string][] = [
     ['stripe', 'Stripe'],
     ['shopify', 'Shopify'],
     ['slack', 'Slack'],
-    ['standard', 'A sender of Standard Webhooks'],
+    ['standard', 'A sender of Standard Webhooks, or Svix'],
+    ['hmac', 'Another sender that signs the body'],
     ['token', 'Any sender with a token'],
 ]
+
+const isGeneric = ({ inbox }: Values): boolean => inbox === 'token' || inbox === 'hmac'
 
 export const topicOptions: Option[] = [
     {
@@ -296,13 +299,70 @@ export const topicOptions: Option[] = [
         shown: ({ inbox = '' }) => inbox !== '' && inbox !== 'token',
     },
     {
+        name: 'inbox_auth_header',
+        label: 'Header with the signature or token',
+        hint: 'Such as x-signature. A token may also come in Authorization, or as ?token=.',
+        kind: 'text',
+        first: true,
+        shown: isGeneric,
+    },
+    {
+        name: 'inbox_hmac_prefix',
+        label: 'Text before the signature',
+        hint: 'Such as sha256=.',
+        kind: 'text',
+        usual: 'none',
+        first: true,
+        shown: ({ inbox }) => inbox === 'hmac',
+    },
+    {
+        name: 'inbox_hmac_hash',
+        label: 'Hash function',
+        kind: 'choice',
+        choices: [
+            ['sha256', 'SHA-256'],
+            ['sha1', 'SHA-1'],
+            ['sha512', 'SHA-512'],
+        ],
+        first: true,
+        shown: ({ inbox }) => inbox === 'hmac',
+    },
+    {
+        name: 'inbox_hmac_encoding',
+        label: 'The signature is written in',
+        kind: 'choice',
+        choices: [
+            ['hex', 'hexadecimal'],
+            ['base64', 'base64'],
+        ],
+        first: true,
+        shown: ({ inbox }) => inbox === 'hmac',
+    },
+    {
         name: 'inbox_id',
         label: 'Id of a webhook',
         hint: 'A header, or a JSON pointer into the body. A repeated id is stored once.',
         kind: 'text',
         usual: 'none',
         first: true,
-        shown: ({ inbox }) => inbox === 'token',
+        shown: isGeneric,
+    },
+    {
+        name: 'inbox_scope',
+        label: 'Scope of that id',
+        hint: 'A header or JSON pointer that tells senders apart, if several use the same ids.',
+        kind: 'text',
+        usual: 'that of CloudEvents or Pub/Sub',
+        first: true,
+        shown: (texts) => isGeneric(texts) && `${texts.inbox_id ?? ''}${texts.inbox_scope ?? ''}` !== '',
+    },
+    {
+        name: 'inbox_challenge',
+        label: 'Value to send back',
+        hint: 'For a sender that checks the URL: a parameter such as hub.challenge, a header or a JSON pointer.',
+        kind: 'text',
+        usual: 'none',
+        shown: ({ inbox = '' }) => inbox !== '',
     },
     {
         name: 'inbox_headers',

@@ -18,6 +18,7 @@ import { may, seesAll, session } from '../state/session.ts'
 import { lastDay } from '../words/day.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
+import { inboxTrouble } from '../words/inbox.ts'
 import { count, counted, rate } from '../words/number.ts'
 import { recoveryTrouble } from '../words/recovery.ts'
 import { topicPage } from '../words/target.ts'
@@ -25,7 +26,7 @@ import { topicPage } from '../words/target.ts'
 const changesShown = 12
 const trendPoints = 30
 const topicsWatched = 1000
-const recoveriesShown = 5
+const troublesShown = 5
 
 /** How fast the backlog grows, a second, over the last minute. */
 function trend(series: Series | undefined): number {
@@ -163,26 +164,28 @@ function HeldUp(props: { page: PublisherPage }) {
     )
 }
 
-/** Messages that wait at an origin host are in no backlog. */
-function Recoveries() {
+const troubleOf = (topic: Topic) => inboxTrouble(topic) ?? recoveryTrouble(topic)
+
+/** Messages that an inbox refuses, or that wait at an origin host, are in no backlog. */
+function TopicTroubles() {
     const topics = useResource<Page<Topic>>('api/topics', { limit: topicsWatched }, { poll: true, on: ['topic'] })
-    const failing = topics.data.value?.data.filter((topic) => recoveryTrouble(topic) !== undefined) ?? []
+    const failing = topics.data.value?.data.filter((topic) => troubleOf(topic) !== undefined) ?? []
     return (
         <>
-            {failing.slice(0, recoveriesShown).map((topic) => (
+            {failing.slice(0, troublesShown).map((topic) => (
                 <p key={topic.id} class="notice" role="status">
                     <span>
                         Topic{' '}
                         <a href={topicPage(topic.name)}>
                             <bdi>{topic.name}</bdi>
                         </a>
-                        : <bdi>{recoveryTrouble(topic)}</bdi>
+                        : <bdi>{troubleOf(topic)}</bdi>
                     </span>
                 </p>
             ))}
-            {failing.length <= recoveriesShown ? null : (
+            {failing.length <= troublesShown ? null : (
                 <p class="soft">
-                    Recovery has trouble in {count(failing.length - recoveriesShown)} more.{' '}
+                    Messages do not get into {count(failing.length - troublesShown)} more.{' '}
                     <a href="topics">All topics</a>
                 </p>
             )}
@@ -262,7 +265,7 @@ export function Overview() {
                     leads.
                 </p>
             ) : null}
-            <Recoveries />
+            <TopicTroubles />
             <Loaded of={publishers}>
                 {(page) =>
                     page.totals.publishers === 0 ? (

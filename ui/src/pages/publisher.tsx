@@ -15,7 +15,7 @@ import { now, zone } from '../state/clock.ts'
 import { leaderless } from '../state/connection.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
 import { here, title } from '../state/route.ts'
-import { may, mayManage } from '../state/session.ts'
+import { askSupport, forReader, may, mayManage } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { duration, moment } from '../words/duration.ts'
 import { type Happened } from '../words/happened.ts'
@@ -81,7 +81,7 @@ function Verdict(props: { publisher: One; happened: Happened[] }) {
                 </h2>
                 {says.advice === '' ? null : (
                     <p>
-                        <b>{says.advice}</b>{' '}
+                        <b>{forReader(says.advice, askSupport)}</b>{' '}
                         {says.concerns === undefined ? null : (
                             <a href={`messages${queryText({ publisher: publisher.id, state: says.concerns })}`}>
                                 Show the {says.concerns} messages

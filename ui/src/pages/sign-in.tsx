@@ -4,7 +4,7 @@ import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { session, signIn } from '../state/session.ts'
+import { isCustomer, linkHasEnded, session, signIn } from '../state/session.ts'
 
 function TokenForm() {
     const [token, setToken] = useState('')
@@ -52,7 +52,19 @@ function TokenForm() {
     )
 }
 
+const newLink = 'Go back to the page that led you here, and open it again from there.'
+
 export function SignIn() {
+    if (linkHasEnded.value) {
+        return (
+            <div class="door">
+                <main>
+                    <h1 tabIndex={-1}>This link has expired</h1>
+                    <p>{newLink}</p>
+                </main>
+            </div>
+        )
+    }
     return (
         <div class="door">
             <main>
@@ -76,6 +88,13 @@ export function SignIn() {
 /** Asks for a token over a page that is open. The page is out of sight, and stays
  * as it is: with what was typed. */
 export function SignInAgain() {
+    if (isCustomer.value) {
+        return (
+            <Dialog title="Your access has expired" onClose={undefined} alone>
+                <p>{newLink}</p>
+            </Dialog>
+        )
+    }
     // Before the first token there was nobody to sign in.
     const name = session.value?.needed === true ? session.value.name : null
     return (

@@ -189,7 +189,7 @@ export function Topics() {
     )
 }
 
-function Publishers(props: { topic: string }) {
+function Publishers(props: { topic: string; hasInbox: boolean }) {
     const publishers = useResource<PublisherPage>(
         'api/publishers',
         { topic: props.topic, sort: 'oldest_undelivered_at', limit: 100 },
@@ -207,7 +207,7 @@ function Publishers(props: { topic: string }) {
             <Loaded of={publishers}>
                 {(page) =>
                     page.data.length === 0 ? (
-                        <NoPublishers topic={props.topic} />
+                        <NoPublishers topic={props.topic} hasInbox={props.hasInbox} />
                     ) : (
                         <Table
                             label="Publishers"
@@ -318,7 +318,7 @@ export function TopicPage(props: { name: string }) {
                         ]}
                     />
                     {one.inbox === null ? null : <Inbox topic={one} />}
-                    <Publishers topic={one.name} />
+                    <Publishers topic={one.name} hasInbox={one.inbox !== null} />
                     <Links topic={one.name} />
                     <Flow of={{ topic: one.name }} rates={['published', 'delivered', 'failed']} />
                     <section aria-labelledby="settings">
@@ -341,7 +341,9 @@ export function TopicPage(props: { name: string }) {
                             <dt>Keeps settled messages</dt>
                             <dd>
                                 {one.retention_seconds === null
-                                    ? 'as the node is set'
+                                    ? isCustomer.value
+                                        ? 'for the usual time'
+                                        : 'as the node is set'
                                     : duration(one.retention_seconds * 1000)}
                             </dd>
                             {one.max_backlog_bytes !== null && (

@@ -3,6 +3,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { asProblem, type Problem } from '../api/problem.ts'
 import { leaderless } from '../state/connection.ts'
+import { forReader } from '../state/session.ts'
 
 /** Runs an action for a component: whether it runs, what went wrong. */
 export function useAction(): {
@@ -43,7 +44,9 @@ export function Trouble(props: { problem: Problem | undefined }) {
         <p class="trouble" role="alert">
             {problem.unknownOutcome
                 ? 'It is not known whether this was done: there was no answer. Look before you try again.'
-                : problem.message}
+                : problem.lasts
+                  ? problem.message
+                  : forReader(problem.message)}
             {problem.faults
                 .filter((fault) => fault.pointer === null && fault.detail !== problem.message)
                 .map((fault) => ` ${fault.detail}`)}

@@ -1,6 +1,7 @@
 /* Forms of an object's options: the few that matter first, the rest folded with
  * their defaults. What is sent is what was changed, and it is shown before. */
 import { useState } from 'preact/hooks'
+import { filterOfTypes, typesOfFilter } from '../words/event-types.ts'
 import { Raw } from '../words/json.ts'
 import { readBytes } from '../words/number.ts'
 import { readAgo } from '../words/when.ts'
@@ -10,7 +11,7 @@ export interface Option {
     name: string
     label: string
     hint?: string
-    kind: 'text' | 'number' | 'choice' | 'switch' | 'lines' | 'pairs' | 'json' | 'password' | 'pem'
+    kind: 'text' | 'number' | 'choice' | 'switch' | 'lines' | 'pairs' | 'json' | 'types' | 'password' | 'pem'
     /** The default, as the placeholder. */
     usual?: string
     /** The first one is the default. */
@@ -59,6 +60,7 @@ export function textsOf(options: Option[], object: Record<string, unknown>): Val
         const value = object[name]
         if (value === null || value === undefined) texts[name] = ''
         else if (kind === 'pem') texts[name] = value === mask ? '' : certificateName(value as Certificate)
+        else if (kind === 'types') texts[name] = typesOfFilter(value as string)
         else if (kind === 'lines') texts[name] = (value as string[]).join('\n')
         else if (kind === 'pairs') {
             texts[name] = Object.entries(value as Record<string, string>)
@@ -94,6 +96,8 @@ function read(option: Option, text: string): unknown {
                     return [split[1] ?? '', split[2] ?? '']
                 }),
             )
+        case 'types':
+            return trimmed.startsWith('{') ? read({ ...option, kind: 'json' }, text) : filterOfTypes(trimmed)
         case 'json':
             try {
                 JSON.parse(trimmed)
@@ -169,7 +173,7 @@ function Input(props: {
             />
         )
     }
-    if (['lines', 'pairs', 'json', 'pem'].includes(option.kind)) {
+    if (['lines', 'pairs', 'json', 'types', 'pem'].includes(option.kind)) {
         return (
             <textarea
                 {...given}
@@ -216,6 +220,8 @@ export function Options(props: {
     texts: Values
     onChange: (texts: Values) => void
     faults: Record<string, string>
+    /** They stand before the fold. */
+    children?: preact.ComponentChildren
 }) {
     const [open, setOpen] = useState(false)
     const show = (option: Option) => (
@@ -241,6 +247,7 @@ export function Options(props: {
     return (
         <>
             {options.filter((option) => option.first === true).map(show)}
+            {props.children}
             <details
                 open={open || wrong}
                 onToggle={(event) => {

@@ -4,7 +4,7 @@ import { queryText } from '../api/request.ts'
 import type { Page, Publisher, Topic } from '../api/schema.ts'
 import { now, zone } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
-import { may, seesAll } from '../state/session.ts'
+import { isCustomer, may, seesAll } from '../state/session.ts'
 import { count } from '../words/number.ts'
 import { standing } from '../words/reason.ts'
 import { State } from './mark.tsx'
@@ -63,7 +63,7 @@ export function PublisherCells(props: { publisher: Publisher }) {
 
 /** Says what a publisher is, and how one is made; before there is a topic, that
  * one is needed first. */
-export function NoPublishers(props: { topic?: string }) {
+export function NoPublishers(props: { topic?: string; hasInbox?: boolean }) {
     const topics = useResource<Page<Topic>>('api/topics', { limit: 1 }, { on: ['topic'] }).data.value
     if (topics?.data.length === 0) {
         return (
@@ -98,10 +98,15 @@ export function NoPublishers(props: { topic?: string }) {
                             New publisher
                         </a>
                     </p>
-                    <p class="soft">
-                        Or on the command line:{' '}
-                        <code>postoffice publisher create -t {props.topic ?? 'TOPIC'} --target URL</code>
-                    </p>
+                    {isCustomer.value ? null : (
+                        <p class="soft">
+                            Or on the command line:{' '}
+                            <code>
+                                postoffice publisher create -t {props.topic ?? 'TOPIC'} --target URL
+                                {props.hasInbox === true ? ' --body-format original' : ''}
+                            </code>
+                        </p>
+                    )}
                 </>
             ) : null}
         </div>

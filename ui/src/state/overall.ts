@@ -8,7 +8,7 @@ import { standing } from '../words/reason.ts'
 import { now, zone } from './clock.ts'
 import { leaderless, lostSince } from './connection.ts'
 import { resource, useResource, type Freshness } from './resource.ts'
-import { may, seesAll } from './session.ts'
+import { isCustomer, may, seesAll } from './session.ts'
 
 const clusterFresh: Freshness = { poll: true, anyNode: true }
 
@@ -87,5 +87,6 @@ export function useHealth(): Health {
         cluster: may('read') && seesAll.value ? cluster.data.value : undefined,
         refused: refused?.status === 503 ? refusal(refused.message) : undefined,
         falling: falling(),
+        isCustomer: isCustomer.value,
     })
 }

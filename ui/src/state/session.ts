@@ -28,6 +28,16 @@ export function may(role?: Role): boolean {
 
 export const isCustomer = computed(() => session.value?.role === 'subscribe')
 
+/** Replaces, for a customer, a sentence about things that only operators know. */
+export function forReader(text: string, instead = 'The service is not available now. Try again in a moment.'): string {
+    return isCustomer.value && /\b(node|leader|cluster)s?\b|--target-allow/i.test(text) ? instead : text
+}
+
+export const askSupport = 'If your URL is right and this goes on, ask the provider of this service.'
+
+/** The token of a link was refused. */
+export const linkHasEnded = signal(false)
+
 /** Whether one may change publishers of this type, and decide on their messages. */
 export function mayManage(of: { type: string }): boolean {
     return isCustomer.value ? of.type === 'http' : may('operate')
@@ -105,7 +115,7 @@ export async function signIn(token: string): Promise<void> {
         return
     }
     session.value = read
-    signedOut.value = false
+    signedOut.value = linkHasEnded.value = false
 }
 
 /** Signs in with the token of a link that ends in `#token=…`. Anybody can send such a link, so it
@@ -116,7 +126,10 @@ export async function followSignInLink(): Promise<void> {
     history.replaceState(history.state, '', location.pathname + location.search)
     if (may() && !isCustomer.value) return
     // With a token that has expired, nobody is to see an earlier customer's pages.
-    await signIn(token).catch(() => (may() ? signOut().catch(() => undefined) : undefined))
+    await signIn(token).catch((thrown: unknown) => {
+        linkHasEnded.value = asProblem(thrown).status === 401
+        return may() ? signOut().catch(() => undefined) : undefined
+    })
 }
 
 export async function signOut(): Promise<void> {

@@ -26,6 +26,7 @@ export interface Seen {
     refused: string | undefined
     /** Members whose lag has grown for ten seconds. */
     falling: number[]
+    isCustomer?: boolean
 }
 
 const well: Health = {
@@ -108,7 +109,7 @@ export function health(seen: Seen): Health {
         return {
             ...grave,
             mark: 'ring',
-            strong: `No connection to this node since ${moment(seen.lostSince, seen.now, seen.zone)}.`,
+            strong: `No connection${seen.isCustomer === true ? '' : ' to this node'} since ${moment(seen.lostSince, seen.now, seen.zone)}.`,
             rest: 'Trying again.',
         }
     }
@@ -136,9 +137,13 @@ export function health(seen: Seen): Health {
             rest: `Nothing is taken and nothing delivered ${back}. What was acknowledged is safe.`,
         }
     }
+    if (seen.refused !== undefined && seen.isCustomer === true) {
+        return { ...grave, strong: 'The service is disturbed.', rest: 'Events may be late.' }
+    }
     if (seen.refused !== undefined) {
         const why = seen.refused === '' ? '.' : `: ${seen.refused.replace(/\.$/, '')}.`
-        return { ...grave, strong: `Messages are refused${why}`, rest: 'Deliveries go on.' }
+        // Only the cluster's state tells whether a node leads.
+        return { ...grave, strong: `Messages are refused${why}`, rest: seen.cluster === undefined ? '' : 'Deliveries go on.' }
     }
     return missing(members, seen) ?? doubtful(members, seen.falling) ?? well
 }

@@ -7,8 +7,7 @@ import { open, press, says, startCluster } from '../world.mjs'
 test('an inbox is made in the form, shows its refusals, and keeps its secret', async (t) => {
     const { cluster } = await startCluster(1)
     const { url } = cluster.nodes[0]
-    const post = async (secret) => {
-        const body = 'payload=1'
+    const post = async (secret, body = 'payload=1') => {
         const headers = {
             'content-type': 'application/x-www-form-urlencoded',
             'x-github-event': 'push',
@@ -28,6 +27,21 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     assert.deepEqual([await post('another one'), await post('the right one')], [401, 200])
     await says(page, /401 The signature is wrong/)
     await says(page, /x-github-event/)
+    await says(page, '1 stored, 0 repeated, 1 refused')
+
+    await says(page, /--body-format original/)
+    await page.goto(`${url}/publishers/new`)
+    await page.getByLabel('Topic').fill('github')
+    await page.getByLabel('Body', { exact: true }).waitFor()
+    await page.getByLabel('Target').fill('http://127.0.0.1:9/')
+    await press(page, 'Create publisher')
+    await page.waitForURL(/publishers\/1$/)
+    assert.equal((await cluster.api('GET', '/api/publishers/1')).body_format, 'original')
+
+    assert.equal(await post('the right one', 'x'.repeat(1_100_000)), 413)
+    await press(page, 'Overview', 'link')
+    await says(page, /refused a webhook for its size/)
+    await page.goto(`${url}/topics/github`)
 
     await press(page, 'Edit', 'link')
     assert.equal(await page.getByLabel('Signing secret').inputValue(), '***')

@@ -4,6 +4,8 @@ import test from 'node:test'
 import { until } from '../cluster.mjs'
 import { once, open, press, says, settled, startCluster } from '../world.mjs'
 
+const operatorsWords = /\b(node|leader|cluster)s?\b/i
+
 const shop = once(async () => {
     const { cluster, receiver } = await startCluster(1, ['--pubsub-endpoint=http://127.0.0.1:9'])
     cluster.token = (await cluster.api('POST', '/api/tokens', { name: 'boss', role: 'admin' })).token
@@ -25,20 +27,23 @@ test('a customer follows a link, and manages its endpoint', async (t) => {
     await press(page, 'Publishers', 'link')
     assert.ok(!page.url().includes('token'))
     await press(page, 'New publisher', 'link')
-    assert.equal(await page.getByLabel('Topic').inputValue(), 'acme')
-    assert.equal(await page.getByLabel('Sends to').count(), 0)
-    await page.getByLabel('Target').fill(`${receiver.url}/acme`)
-    await page.locator('form summary').click()
-    await page.getByLabel('Filter').fill('{"attributes": {"type": "order.*"}}')
+    const secret = await page.getByRole('group', { name: 'Signing secret' }).locator('pre').innerText()
+    assert.deepEqual(await page.locator('main label:visible').allInnerTexts(), ['URL', 'Event types', 'Only new events'])
+    await page.getByLabel('URL', { exact: true }).fill(`${receiver.url}/acme`)
+    await page.getByLabel('Event types').fill('{"attributes": {"type": "order.*"}}')
     await press(page, 'Create publisher')
     await says(page, /which is no wildcard/)
     await press(page, 'Edit', 'link')
     await page.getByRole('heading', { name: /^Edit/ }).waitFor()
-    await page.locator('form summary').click()
-    await page.getByLabel('Filter').fill('{"attributes": {"type": {"prefix": "order."}}}')
+    assert.equal(await page.getByLabel('Event types').inputValue(), '{"attributes": {"type": "order.*"}}')
+    await page.getByLabel('Event types').fill('order.*, user.deleted')
     await press(page, 'Save')
     await page.getByText(/which is no wildcard/).waitFor({ state: 'detached' })
     const own = Number(/publishers\/(\d+)/.exec(page.url())[1])
+    const filter = { attributes: { type: [{ prefix: 'order.' }, 'user.deleted'] } }
+    assert.deepEqual((await cluster.api('POST', `/api/publishers/${own}/compare`, { secret, filter })).changes, [])
+    await press(page, 'Edit', 'link')
+    assert.equal(await page.getByLabel('Event types').inputValue(), 'order.*\nuser.deleted')
     const { id } = await cluster.api('POST', '/api/messages', {
         topic: 'acme',
         payload: 1,
@@ -61,6 +66,7 @@ test('a customer follows a link, and manages its endpoint', async (t) => {
         }, address)
         await settled(page)
         assert.doesNotMatch(await page.locator('main').innerText(), /role does not allow|You have the role|This page has failed/)
+        assert.doesNotMatch(await page.locator('body').innerText(), operatorsWords, address)
         buttons.set(address, await page.locator('main :is(button, a.button)').allInnerTexts())
         for (const path of await page.locator('a[href]').evaluateAll((all) => all.map((one) => one.pathname))) {
             if (!path.includes('.')) addresses.add(path)
@@ -82,6 +88,22 @@ test('a link replaces only the session of a customer', async (t) => {
     await says(customer, 'second may subscribe')
     const staff = await open(t, url, link, { token: cluster.token })
     await says(staff, 'boss may admin')
+})
+
+test('a customer is told of an outage, and of the end of its link, in its own words', async (t) => {
+    const { cluster, make, url } = await shop()
+    const link = `./#token=${await make('brief', 'other')}`
+    const page = await open(t, url, link, { expected: [/401|503/] })
+    await says(page, 'brief may subscribe')
+    const refuse = (route) => route.fulfill({ status: 503, json: { detail: 'no leader is known yet' } })
+    await page.route(/readyz|api\/messages/, refuse)
+    await press(page, 'Messages', 'link')
+    await says(page, 'The service is disturbed.')
+    await says(page, /The service is not available now/)
+    assert.doesNotMatch(await page.locator('body').innerText(), operatorsWords)
+    await cluster.api('DELETE', '/api/tokens/brief')
+    await says(page, 'Your access has expired')
+    await says(await open(t, url, link, { expected: [/401/] }), 'This link has expired')
 })
 
 test('a token for a customer is made with an expiry', async (t) => {

@@ -1,0 +1,51 @@
+/* The form of a publisher as a customer sees it. */
+import { Copy } from '../parts/action.tsx'
+import type { Option } from '../parts/form.tsx'
+
+const forCustomers: Record<string, Partial<Option>> = {
+    target: { label: 'URL', hint: 'Each event is sent there by POST.' },
+    target_is_secret: { first: false },
+    description: { first: false },
+    from_now: { label: 'Only new events', hint: 'Otherwise you also get those that are still stored.' },
+    max_in_flight: { hint: 'At most 16.' },
+    filter: {
+        label: 'Event types',
+        hint: 'One a line, such as order.paid or order.*',
+        kind: 'types',
+        usual: 'all',
+        first: true,
+    },
+}
+
+/** Puts URL and event types first, and folds nearly all else. One topic needs no question. */
+export function endpointOptions(options: Option[], topics: string[]): Option[] {
+    const rank = (option: Option): number => Number(!['topic', 'target', 'filter'].includes(option.name))
+    return options
+        .filter(({ name }) => name !== 'type' && name !== 'chunk_size' && (name !== 'topic' || topics.length > 1))
+        .map((option): Option =>
+            option.name === 'topic'
+                ? { ...option, kind: 'choice', choices: topics.map((one) => [one, one]) }
+                : { ...option, ...forCustomers[option.name] },
+        )
+        .sort((a, b) => rank(a) - rank(b))
+}
+
+/** The browser makes it, so that the receiver can have it before the first request. */
+export function newSecret(): string {
+    return `whsec_${btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))))}`
+}
+
+export function SigningSecret({ secret }: { secret: string }) {
+    return (
+        <div class="one-field" role="group" aria-labelledby="signing">
+            <b id="signing">Signing secret</b>
+            <small class="soft">
+                Give it to your receiver now: it is not shown again. Requests are signed as Standard Webhooks.
+            </small>
+            <pre class="said">{secret}</pre>
+            <span>
+                <Copy text={secret}>Copy</Copy>
+            </span>
+        </div>
+    )
+}
