@@ -192,7 +192,8 @@ static const char *remedy(const struct attempt *error)
     case ATTEMPT_TLS:
         return "Check the certificates of the target and of the publisher.";
     case ATTEMPT_POLICY:
-        return "Correct the publisher's URL, or allow the address with --target-allow.";
+        return "Correct the publisher's URL, or allow the address with --target-allow (a "
+               "customer's with --customer-allow).";
     default:
         return "Repair the target: the messages then follow by themselves.";
     }

@@ -203,8 +203,9 @@ def test_what_is_sent_is_what_is_described(node, receiver):
         document().delivery.check(request, request.path.rsplit("/", 1)[1], {"x-own"})
         assert request.headers["user-agent"].startswith("Postoffice/")
         seen |= {name.lower() for name in request.headers}
-    # test_crash.py, test_inbox.py and test_link.py look at these.
+    # test_crash.py, test_inbox*.py and test_link.py look at these.
     assert set(document().delivery.headers) - seen == {
+        "postoffice-query",
         "postoffice-maybe-duplicate",
         "postoffice-received-at",
         *(f"postoffice-origin{end}" for end in ("", "-id", "-received-at")),

@@ -341,9 +341,9 @@ def test_the_command_makes_lists_and_revokes(file):
     done = run_program("token", "list", f"--file={file}")
     assert done.returncode == 0
     assert [line.split() for line in done.stdout.splitlines()] == [
-        ["NAME", "ROLE", "TOPICS", "EXPIRES", "(UTC)"],
-        ["boss", "admin", "*", "-"],
-        ["shop", "publish", "orders,returns", "-"],
+        ["NAME", "ROLE", "TOPICS", "EXPIRES", "(UTC)", "MAY", "CANCEL"],
+        ["boss", "admin", "*", "-", "-"],
+        ["shop", "publish", "orders,returns", "-", "-"],
     ]
     again = run_program("token", "create", "--name=boss", "--role=read", f"--file={file}")
     assert again.returncode == 1
@@ -503,8 +503,8 @@ def test_the_command_on_a_running_cluster(node):
     app = done.stdout.split()[-1]
     done = run_program("token", "list", url, env=env)
     assert [line.split() for line in done.stdout.splitlines()[1:]] == [
-        ["boss", "admin", "*", "-"],
-        ["app", "publish", "a,b", "-"],
+        ["boss", "admin", "*", "-", "no"],
+        ["app", "publish", "a,b", "-", "no"],
     ]
     done = run_program("token", "list", url, f"--token={app}")
     assert done.returncode == 1

@@ -8,15 +8,19 @@
 /* Nobody can sign without the secret. */
 static void try_signature(enum inbox_kind kind, struct slice input)
 {
-    static const char *const signatures[] = {[INBOX_GITHUB] = "x-hub-signature-256",
-                                             [INBOX_STRIPE] = "stripe-signature",
-                                             [INBOX_SHOPIFY] = "x-shopify-hmac-sha256",
-                                             [INBOX_SLACK] = "x-slack-signature",
-                                             [INBOX_STANDARD] = "webhook-signature", [INBOX_HMAC] = "x-signature"};
-    const char *const names[] = {signatures[kind], "x-slack-request-timestamp", "webhook-timestamp",
-                                 "webhook-id", "svix-signature", "svix-timestamp"};
+    static const char *const signatures[] = {
+        [INBOX_GITHUB] = "x-hub-signature-256",    [INBOX_STRIPE] = "stripe-signature",
+        [INBOX_SHOPIFY] = "x-shopify-hmac-sha256", [INBOX_SLACK] = "x-slack-signature",
+        [INBOX_STANDARD] = "webhook-signature",    [INBOX_HMAC] = "x-signature"};
+    const char *const names[] = {signatures[kind],    "x-slack-request-timestamp",
+                                 "webhook-timestamp", "webhook-id",
+                                 "svix-signature",    "svix-timestamp"};
     enum { FIELDS = sizeof names / sizeof *names };
-    const struct inbox_options inbox = {.kind = kind, .secret = slice_text("whsec_c2VjcmV0"), .auth_header = slice_text("x-signature"), .hmac_hash = (enum hmac_hash)(input.length % 3), .hmac_encoding = (enum hmac_encoding)(input.length % 2)};
+    const struct inbox_options inbox = {.kind = kind,
+                                        .secret = slice_text("whsec_c2VjcmV0"),
+                                        .auth_header = slice_text("x-signature"),
+                                        .hmac_hash = (enum hmac_hash)(input.length % 3),
+                                        .hmac_encoding = (enum hmac_encoding)(input.length % 2)};
     struct head_field fields[FIELDS];
     for (size_t i = 0; i < FIELDS; i++)
         fields[i] = (struct head_field){slice_text(names[i]), slice_take_until(&input, '\n')};

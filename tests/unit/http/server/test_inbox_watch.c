@@ -69,7 +69,8 @@ static void test_forgeries_raise_nothing_until_the_good_requests_end(void **stat
         answer(1, INBOX_STORED, true);
         pass(gap);
         for (unsigned i = 0; i < 20; i++) {
-            answer(1 + (unsigned)rand_r(&random) % gap, i % 2 ? INBOX_STORED : INBOX_REPEATED, true);
+            answer(1 + (unsigned)rand_r(&random) % gap, i % 2 ? INBOX_STORED : INBOX_REPEATED,
+                   true);
             answer(1 + (unsigned)rand_r(&random) % gap, INBOX_UNAUTHORIZED, true);
         }
         unsigned early = reports[TROUBLE_ONLY_REFUSES];
