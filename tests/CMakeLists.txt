@@ -103,7 +103,7 @@ add_executable(sim ${sim_sources} ${CMAKE_SOURCE_DIR}/src/replication/proposer.c
 target_link_libraries(sim PRIVATE sim_model delivery storage raftlog)
 foreach(rule is_stale needs_barrier split settles_change is_sole_voter trim
         refusal_term takes_rejection fits_role writes_end may_change may_promote
-        lends_vote)
+        lends_vote takes_match)
     target_link_options(sim PRIVATE -Wl,--wrap=guard_${rule})
 endforeach()
 foreach(rule membership_admit membership_remove membership_apply replica_led_at replica_has
@@ -141,7 +141,7 @@ endfunction()
 sim_test(seeds --seeds 60)
 sim_test(same_again --seeds 10 --twice)
 foreach(script long_outage promise old_term old_rejection own_term lost_vote emptied unaware
-        old_copy stale_verdict absent_visitor stale_read lagging_voter
+        low_match old_copy stale_verdict absent_visitor stale_read lagging_voter
         short_disk late_change long_log last_unreadable damaged_leader)
     sim_test(script/${script} --script ${script} --seeds 10)
 endforeach()
@@ -178,6 +178,7 @@ sim_mutant(forget-promise 20 --script promise)
 sim_mutant(b1 20 --script old_term)
 sim_mutant(b12 20 --script old_rejection)
 sim_mutant(b15 20 --script own_term)
+sim_mutant(b16 20 --script low_match)
 sim_mutant(b3 20 --script late_change)
 sim_mutant(b7 20 --script lost_vote)
 sim_mutant(emptied-found 20 --script emptied)

@@ -142,6 +142,11 @@ bool guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
     return !(installing && snapshot);
 }
 
+bool guard_takes_match(const struct raft_trail *trail, uint64_t match_index, uint64_t index)
+{
+    return match_index != 0 || index > trail->offset || index == trail->snapshot.index;
+}
+
 uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index, uint64_t last_index)
 {
     assert(first_index <= last_index);

@@ -2,7 +2,7 @@
  *
  * libraft's step core (0.22.1) is correct only if it is driven by certain rules, and it has defects
  * that lose committed entries, crash, or leave a cluster without a leader. Simulation and review
- * found B1 to B15. Each rule here avoids one of them and carries its number. `replica` applies
+ * found B1 to B16. Each rule here avoids one of them and carries its number. `replica` applies
  * them; nothing else calls raft_step().
  *
  * All are pure: state in, verdict out. The Raft paper is Ongaro and Ousterhout, "In Search of an
@@ -79,6 +79,11 @@ uint64_t guard_deadline(uint64_t core_deadline_ms, uint64_t last_fired_ms, uint6
  * own term, and nobody accepts a second snapshot while installing one. */
 bool guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
                      const struct raft_message *message);
+
+/* B16: the core probes again from the match index, and wants a snapshot if it lacks that entry's
+ * term. But a heartbeat's answer may name only the follower's commit index, although its log goes
+ * further. Returns whether a successful answer's index may become the match index. */
+bool guard_takes_match(const struct raft_trail *trail, uint64_t match_index, uint64_t index);
 
 /* B14: the core must never be told that entries are durable which it has truncated since. Every
  * write gets a generation, and later writes show which of its entries are still current. A zeroed

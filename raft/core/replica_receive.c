@@ -125,11 +125,14 @@ static void note_answer(struct replica *replica, uint64_t now_ms,
 
 static void receive_result(struct replica *replica, uint64_t now_ms, struct raft_message *message)
 {
+    struct raft_append_entries_result *result = &message->append_entries_result;
     raft_index match = 0;
     bool known = raft_match_index(&replica->raft, message->server_id, &match) == 0;
-    if (known && !guard_takes_rejection(raft_current_term(&replica->raft), match,
-                                        &message->append_entries_result))
+    if (known && !guard_takes_rejection(raft_current_term(&replica->raft), match, result))
         return;
+    if (known && result->rejected == 0 &&
+        !guard_takes_match(&replica->raft.trail, match, result->last_log_index))
+        result->last_log_index = 0;
     step_message(replica, now_ms, message);
 }
 

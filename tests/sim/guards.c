@@ -66,6 +66,13 @@ bool __wrap_guard_takes_rejection(uint64_t current_term, uint64_t match_index,
            __real_guard_takes_rejection(current_term, match_index, result);
 }
 
+bool __real_guard_takes_match(const struct raft_trail *trail, uint64_t match_index, uint64_t index);
+bool __wrap_guard_takes_match(const struct raft_trail *trail, uint64_t match_index, uint64_t index);
+bool __wrap_guard_takes_match(const struct raft_trail *trail, uint64_t match_index, uint64_t index)
+{
+    return mutant_now == MUTANT_B16 || __real_guard_takes_match(trail, match_index, index);
+}
+
 bool __real_guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
                             const struct raft_message *message);
 bool __wrap_guard_fits_role(uint64_t current_term, bool is_leader, bool installing,

@@ -106,7 +106,8 @@
     X(B10, "b10", "a voter that does not know it yet gives no vote")                               \
     X(B12, "b12", "stale rejections are stepped")                                                  \
     X(B14, "b14", "writes that were cut off count as durable")                                     \
-    X(B15, "b15", "a leader takes entries of its own term")
+    X(B15, "b15", "a leader takes entries of its own term")                                        \
+    X(B16, "b16", "an index before the log becomes the match index")
 
 enum mutant {
 #define X(name, flag, description) MUTANT_##name,

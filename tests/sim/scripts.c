@@ -208,6 +208,27 @@ static void act_own_term(struct world *world)
         oracle_violate(world, "a leader steps down for its own term");
 }
 
+/* B16: a new leader first hears of a follower's old commit index, and then has to probe again. */
+static void act_low_match(struct world *world)
+{
+    struct node *leader = leader_of(world);
+    struct node *follower = follower_of(world, 0);
+    cut_both(world, follower, leader, true);
+    cut_both(world, follower, follower_of(world, 1), true);
+    node_crash(leader);
+    run_for(world, 1);
+    node_boot(leader);
+    while (!world_is_red(world) && (leader = leader_of(world)) == NULL)
+        run_for(world, 10);
+    if (world_is_red(world))
+        return;
+    struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES_RESULT,
+        .append_entries_result = {.version = 2, .term = leader->leading_term, .last_log_index = 1}};
+    arrive(follower, leader, &message);
+    reject(follower, leader, 2);
+}
+
 /* ---- Entries read from disk ---- */
 
 static void let_pass(struct world *world, const struct node *a, const struct node *b,
@@ -632,6 +653,7 @@ static void act_long_outage(struct world *world)
     X(long_outage, 3, false)                                                                       \
     X(promise, 3, false)                                                                           \
     X(old_term, 3, false)                                                                          \
+    X(low_match, 3, false)                                                                         \
     X(old_rejection, 3, false)                                                                     \
     X(own_term, 3, false)                                                                          \
     X(late_change, 3, false)                                                                       \
