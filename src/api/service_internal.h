@@ -48,8 +48,9 @@ struct service {
         struct publisher_cursor after;
         uint64_t ended_ms; /* When the last search has ended. */
     } backlogs;
-    struct {       /* service_keys.c */
-        bool used; /* A command with a key was applied since the keys were counted. */
+    struct {                 /* service_keys.c */
+        bool used;           /* A command with a key was applied since the keys were counted. */
+        uint64_t used_after; /* The entry before the last with a key. */
         bool reading;
         uint64_t warned_ms;
     } keys;

@@ -16,7 +16,8 @@ static bool take_count(struct service_read *read)
     struct service *service = read->service;
     uint64_t most = proposer_keys_max(service->parts.proposer);
     service->keys.reading = false;
-    service->keys.used |= read->result.code != 0;
+    service->keys.used |=
+        read->result.code != 0 || read->result.applied_index <= service->keys.used_after;
     if (read->result.code != 0 || read->id * 100 < most * WARN_PERCENT)
         return true;
     notices_keys_low(service->parts.notices, service->parts.node_id, read->now_ms);
@@ -31,6 +32,7 @@ static bool take_count(struct service_read *read)
 void service_key_applied(struct service *service)
 {
     service->keys.used = true;
+    service->keys.used_after = catalog_applied_index(service->parts.catalog);
 }
 
 void service_watch_keys(struct service *service)
@@ -42,5 +44,6 @@ void service_watch_keys(struct service *service)
     read->then = take_count;
     service->keys.used = false;
     service->keys.reading = true;
-    service_read_submit(read, BACKEND_LINEARIZABLE);
+    /* Any commit will do: one for each count would be most of what a quiet node writes. */
+    service_read_behind(read, 0);
 }

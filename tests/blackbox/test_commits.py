@@ -7,17 +7,18 @@ from test_idempotency import assert_replays, body_of, send
 from test_rules import metric
 
 COMMITS = "postoffice_store_commits_total"
+NDJSON = {"content-type": "application/x-ndjson"}
 
 
 def test_lone_messages_share_commits(node, receiver):
     node.topic()
     node.publisher(receiver.url)
-    before = metric(node, COMMITS)
-    for number in range(30):
+    before, began = metric(node, COMMITS), time.monotonic()
+    for number in range(80):
         assert send(node, f"key-{number}", body_of("orders", number)).status == 201
         receiver.wait_requests(number + 1)
-        time.sleep(0.07)
-    assert metric(node, COMMITS) - before < 20
+        time.sleep(0.1)
+    assert metric(node, COMMITS) - before <= 3 + (time.monotonic() - began) / 2
 
 
 def test_a_local_read_does_not_wait_for_the_planned_commit(cluster):
@@ -41,7 +42,7 @@ def test_many_keys_are_known_after_a_kill(node):
     answers = []
     for _ in range(2):
         for batch in batches:
-            answer = node.post("/api/messages/batch", batch, {"content-type": "application/x-ndjson"})
+            answer = node.post("/api/messages/batch", batch, NDJSON)
             assert answer.status == 200, answer
         assert node.get("/api/topics/orders").json()["data"]["messages"] == 40_000 + len(answers)
         answers.append(send(node, "uncommitted", body_of("orders", 2)))
