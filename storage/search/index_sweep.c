@@ -17,6 +17,7 @@ enum {
 struct topic_seen {
     uint32_t id;
     bool there;
+    bool whole; /* Retention has removed nothing yet. */
 };
 
 static int see_topic(struct view *view, uint32_t topic_id, struct topic_seen *seen,
@@ -29,7 +30,8 @@ static int see_topic(struct view *view, uint32_t topic_id, struct topic_seen *se
     int rc = view_topic(view, topic_id, &scratch, &topic, error);
     arena_close(&scratch);
     if (rc == 0 || rc == ERR_NOT_FOUND)
-        *seen = (struct topic_seen){.id = topic_id, .there = rc == 0};
+        *seen = (struct topic_seen){
+            .id = topic_id, .there = rc == 0, .whole = rc == 0 && topic.gone == 0};
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -62,6 +64,8 @@ static int next_message(struct view *view, uint32_t topic_id, uint64_t from, uin
         rc = log_walk_next(&walk, &pair, error);
     log_walk_close(&walk);
     *ret_id = pair.position;
+    if (rc == 0 && *ret_id == from)
+        return 0;
     if (rc == 0 || rc == ERR_END)
         rc = next_number(view, DATABASE_SCHEDULED_ID, key_of_u32(topic_id), from, ret_id, error);
     if (rc == 0)
@@ -80,10 +84,10 @@ static int check(struct view *view, const struct cursor *cursor, struct topic_se
     if (rc != 0)
         return record_error(error, rc, INDEX_TERM, cursor->key);
     uint32_t topic_id = get_key_u32(cursor->key.data);
-    *ret_stale = true;
     ++*looks;
     rc = see_topic(view, topic_id, seen, error);
-    for (uint32_t i = 0; rc == 0 && seen->there && i < run.count; ++*looks) {
+    *ret_stale = !seen->whole;
+    for (uint32_t i = 0; rc == 0 && seen->there && !seen->whole && i < run.count; ++*looks) {
         uint64_t id = term_run_id(&run, i);
         uint64_t next;
         rc = next_message(view, topic_id, id, &next, error);
