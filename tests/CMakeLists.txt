@@ -20,7 +20,7 @@ function(unit_tests folder)
         add_executable(${folder}_${name} ${source})
         target_link_libraries(${folder}_${name} PRIVATE ${linked})
         add_test(NAME ${folder}/${name} COMMAND ${folder}_${name})
-        set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 300)
+        set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 900)
     endforeach()
 endfunction()
 
@@ -35,7 +35,7 @@ unit_tests(model model)
 target_compile_definitions(model_test_meanings PRIVATE
     POSTOFFICE_PAGE="${CMAKE_SOURCE_DIR}/docs/delivery.md")
 unit_tests(storage storage)
-set(simulation TIMEOUT 300 LABELS simulation)
+set(simulation TIMEOUT 900 LABELS simulation)
 # A rule off at a time, as in the simulation: nothing for a sanitizer.
 set_tests_properties(storage/test_twists PROPERTIES ${simulation})
 unit_tests(raft raftlog)

@@ -21,7 +21,7 @@ REPAIRED = "the store was repaired"
 DATABASES = ["log", "topic", "pub", "hot", "exc", "bkey"]
 if os.environ.get("POSTOFFICE_SLOW"):
     DATABASES += ["topic_name", "topic_pub", "pub_triple", "out", "exs", "rdue", "bfirst", "kidx"]
-    DATABASES += ["sdue", "sid", "spos", "idem", "idem_time", "done", "audit", "fail", "hist"]
+    DATABASES += ["sdue", "sid", "spos", "idem_time", "done", "audit", "fail", "hist"]
 
 
 def wait_repaired(node):

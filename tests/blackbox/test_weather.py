@@ -383,6 +383,7 @@ def check_resources(world, before):
             )
         except AssertionError:
             print(run("ls", "-l", f"/proc/{node.process.pid}/fd"))
+            print(run("nsenter", f"--target={node.process.pid}", "--net", "ss", "-tunop"))
             raise
         # The sanitizer keeps what is freed, and reports leaks at the exit instead.
         grown = node.anonymous_kib() - before["heap"]
