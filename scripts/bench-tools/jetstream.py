@@ -70,5 +70,19 @@ class JetStream(Peers):
         self.give_up("does not make the stream")
         return ""
 
+    def add_consumer(self, in_flight: int) -> None:
+        """A durable one, which pushes to the subject `delivered`."""
+        wanted = {
+            "durable_name": STREAM, "deliver_subject": "delivered", "deliver_policy": "all",
+            "ack_policy": "explicit", "max_ack_pending": in_flight,
+        }  # fmt: skip
+        subject = f"CONSUMER.DURABLE.CREATE.{STREAM}.{STREAM}"
+        answer = self.ask(subject, {"stream_name": STREAM, "config": wanted})
+        if "config" not in answer:
+            self.give_up(f"does not make the consumer ({answer})")
+
+    def acknowledged(self) -> int:
+        return int(self.ask(f"CONSUMER.INFO.{STREAM}.{STREAM}", {})["ack_floor"]["stream_seq"])
+
     def messages(self) -> int:
         return int(self.ask(f"STREAM.INFO.{STREAM}", {})["state"]["messages"])

@@ -1,0 +1,25 @@
+-- What wrk sends for `scripts/bench job`. Arguments: a seed, the topic, and how much of the job:
+-- 0 bare, 1 with a key and two attributes, 2 also with an Idempotency-Key.
+dofile(os.getenv("TOOLS") .. "/figures.lua")
+
+local random, topic, extras, filler = math.random
+
+function init(arguments)
+    math.randomseed(tonumber(arguments[1]))
+    topic, extras = arguments[2], tonumber(arguments[3])
+    filler = string.rep("x", 1024 - #'{"id":"","x":""}' - 35)
+    wrk.method = "POST"
+    wrk.headers["content-type"] = "application/json"
+end
+
+function request()
+    local most = 2 ^ 31 - 1
+    local id = string.format("%08x-%08x-%08x-%08x", random(most), random(most), random(most), random(most))
+    local fields = '"attributes":{}'
+    if extras >= 1 then
+        fields = string.format('"key":"c%d","attributes":{"type":"paid","order":"%s"}', random(1e6), id)
+    end
+    wrk.headers["idempotency-key"] = extras >= 2 and id or nil
+    local body = string.format('{"topic":"%s",%s,"payload":{"id":"%s","x":"%s"}}', topic, fields, id, filler)
+    return wrk.format(nil, nil, nil, body)
+end
