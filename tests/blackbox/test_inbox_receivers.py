@@ -112,7 +112,7 @@ def test_a_publisher_keeps_its_own_signature_and_id(shared, name, receiver):
         assert request.headers.get_all(header) == [value]
 
 
-def test_nothing_is_signed_for_a_customer_a_test_or_what_a_link_brings(node, shared, name, receiver):
+def test_nothing_is_signed_for_customers_tests_or_what_a_link_brings(node, shared, name, receiver):
     for each in (node, shared):
         inbox(each, name, "standard")
     node.token = new_token(node, "boss", "admin")
