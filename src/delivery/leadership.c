@@ -283,7 +283,8 @@ void leadership_trust_clock(struct leadership *leadership, uint64_t upto_ms)
     struct restrictions *restrictions = &leadership->restrictions;
     bool changes = restrictions->clock_wrong != (upto_ms == 0);
     restrictions->clock_wrong = upto_ms == 0;
-    restrictions->trusted_upto_ms = upto_ms;
+    if (upto_ms != 0)
+        restrictions->trusted_upto_ms = upto_ms;
     restrictions->leaps = &catalog_identity(leadership->catalog)->leaps;
     if (changes && leadership->scheduler != NULL)
         scheduler_restricted(leadership->scheduler);

@@ -119,11 +119,11 @@ struct pipeline_effects {
 /* Reasons to hold all publishers back. The leadership owns the only copy; the scheduler and the
  * pipelines read it. */
 struct restrictions {
-    bool draining;            /* Grant nothing and take back what was not sent: this
+    bool draining;                   /* Grant nothing and take back what was not sent: this
                        * node is about to give up leadership. */
-    bool clock_wrong;         /* Release and expire nothing: this node's clock differs
+    bool clock_wrong;                /* Release and expire nothing: this node's clock differs
                        * from those of the other voters, or has jumped. */
-    uint64_t trusted_upto_ms; /* A later time means a jump that nobody has noticed yet; 0: none. */
+    uint64_t trusted_upto_ms;        /* A later time means a jump, noticed or not; 0: none. */
     const struct clock_leaps *leaps; /* NULL: there are none. */
     /* Every member can take over several open messages of one key (pipeline_sequence.c). */
     bool sequences;

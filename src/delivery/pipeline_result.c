@@ -154,6 +154,15 @@ static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, enu
     return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
+/* Returns whether the clock has jumped since the message's last attempt, which may have cut its wait
+ * short. */
+static bool follows_jump(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
+{
+    uint64_t upto_ms = pipeline->restrictions->trusted_upto_ms;
+    return slot->tried_ms > now_ms ||
+           (slot->tried_ms != 0 && slot->tried_ms <= upto_ms && upto_ms < now_ms);
+}
+
 /* Without a result, the failure says nothing about the target that the message goes to next. */
 static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict verdict,
                    const struct target_result *result, uint64_t now_ms)
@@ -174,7 +183,8 @@ static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict ve
     }
     outcome->next_attempt_ms =
         at_once ? now_ms : retry_ms(pipeline, slot, verdict, result->hold_until_ms, now_ms);
-    outcome->uncounted = verdict != VERDICT_MESSAGE;
+    outcome->uncounted = verdict != VERDICT_MESSAGE ||
+                         (fault != FAULT_OF_MESSAGE && follows_jump(pipeline, slot, now_ms));
     outcome->held = !at_once && pipeline->controller.suspects;
     bool last = budget_used(attempt->number, slot->budget_from) >= pipeline->options.max_attempts ||
                 fault == FAULT_OF_MESSAGE;

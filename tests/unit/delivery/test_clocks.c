@@ -133,13 +133,15 @@ static void test_a_wrong_clock_does_not_shorten_the_backoff(void **state)
 }
 
 /* The clock jumps ahead and back at random, and is distrusted only when the node next looks at it. */
-static void test_jumps_forget_no_retry_and_hurry_at_most_one(void **state)
+static void test_jumps_forget_no_retry_and_use_no_attempt(void **state)
 {
     enum { ROUNDS = 3, HOUR_MS = 3600 * 1000 };
     (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
-        struct publisher_options options = {
-            .expire_after_seconds = 3600, .retry_seconds = 60, .retry_seconds_max = 60};
+        struct publisher_options options = {.expire_after_seconds = 3600,
+                                            .retry_seconds = 60,
+                                            .retry_seconds_max = 60,
+                                            .max_attempts = 2};
         struct world world;
         world_open(&world, seed);
         uint32_t topic = world_topic(&world);
@@ -193,7 +195,7 @@ static void test_scheduled_messages_are_on_time(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_jumps_forget_no_retry_and_hurry_at_most_one),
+        cmocka_unit_test(test_jumps_forget_no_retry_and_use_no_attempt),
         cmocka_unit_test(test_a_clock_that_was_set_back_delays_nothing),
         WORLD_TEST(test_a_manual_retry_waits_for_no_clock, 34),
         WORLD_TEST(test_an_update_retries_once_if_the_clock_stands_still, 35),
