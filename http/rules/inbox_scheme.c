@@ -365,6 +365,20 @@ static bool sign(struct inbox_verifier *verifier, const struct inbox_options *in
     return true;
 }
 
+/* Returns the id that an inbox of Standard Webhooks has checked. A message without one came in while
+ * the inbox was of another kind. */
+static struct slice standard_id(struct slice attributes)
+{
+    struct slice id = slice_of(NULL, 0), name, value;
+    while (attribute_next(&attributes, &name, &value) == 0) {
+        if (slice_equal_ignoring_case(name, schemes[INBOX_STANDARD][0].id))
+            return value;
+        if (slice_equal_ignoring_case(name, schemes[INBOX_STANDARD][1].id))
+            id = value;
+    }
+    return id;
+}
+
 bool inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
                  struct slice attributes, struct slice body, uint64_t now_ms,
                  struct inbox_signature *signature)
@@ -373,22 +387,26 @@ bool inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *in
     const struct scheme *scheme = &schemes[inbox->kind][inbox->kind == INBOX_STANDARD];
     struct head_field fields[BOUND_ATTRIBUTES], field;
     struct inbox_request request = {.fields = fields, .body = body};
+    struct slice rest = attributes;
     int64_t age;
     if (scheme->lead == NULL)
         return false;
     while (request.field_count < BOUND_ATTRIBUTES &&
-           attribute_next(&attributes, &field.name, &field.value) == 0)
+           attribute_next(&rest, &field.name, &field.value) == 0)
         fields[request.field_count++] = field;
     const struct content content = content_of(scheme, &request);
+    if (inbox->kind == INBOX_STANDARD && !slice_equal(content.id, standard_id(attributes)))
+        return false;
     return read_age(content.time, now_ms, &age) && llabs(age) > AGED_SECONDS &&
            sign(verifier, inbox, scheme, content, now_ms, signature);
 }
 
 bool inbox_sign_standard(struct inbox_verifier *verifier, const struct inbox_options *inbox,
-                         struct slice id, struct slice body, uint64_t now_ms,
-                         struct inbox_signature *signature)
+                         struct slice attributes, struct slice id, struct slice body,
+                         uint64_t now_ms, struct inbox_signature *signature)
 {
-    return sign(verifier, inbox, &schemes[INBOX_STANDARD][0],
+    return standard_id(attributes).length > 0 &&
+           sign(verifier, inbox, &schemes[INBOX_STANDARD][0],
                 (struct content){.id = id, .body = body}, now_ms, signature);
 }
 

@@ -58,8 +58,8 @@ bool inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *in
                  struct inbox_signature *signature);
 /* Signs it in the same way for the header webhook-signature, with this id. For INBOX_STANDARD. */
 bool inbox_sign_standard(struct inbox_verifier *verifier, const struct inbox_options *inbox,
-                         struct slice id, struct slice body, uint64_t now_ms,
-                         struct inbox_signature *signature);
+                         struct slice attributes, struct slice id, struct slice body,
+                         uint64_t now_ms, struct inbox_signature *signature);
 
 /* What tells a repetition from another event. A place is a header's name or a JSON pointer. Each
  * member may be empty. */

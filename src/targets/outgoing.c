@@ -295,8 +295,9 @@ static void sender_signature_lines(struct outgoing *outgoing, const struct deliv
     if (outgoing->is_renewed)
         user_line(outgoing, renewed->header, encoder_slice(&renewed->value));
     if (send->inbox->kind == INBOX_STANDARD && send->options->secret.length == 0 &&
-        inbox_sign_standard(context->verifier, send->inbox, slice_text(context->public_id),
-                            outgoing->body, context->now_ms, renewed))
+        inbox_sign_standard(context->verifier, send->inbox, send->shared->message.attributes,
+                            slice_text(context->public_id), outgoing->body, context->now_ms,
+                            renewed))
         user_line(outgoing, renewed->header, encoder_slice(&renewed->value));
 }
 

@@ -130,3 +130,17 @@ def test_nothing_is_signed_for_customers_tests_or_what_a_link_brings(node, share
     requests = receiver.wait_requests(9)
     with_signature = [each for each in requests if "webhook-signature" in each.headers]
     assert [(each.path, each.body) for each in with_signature] == [("/hook/own", b"direct")]
+
+
+def test_nothing_is_signed_that_the_senders_signature_did_not_cover(node, name, receiver):
+    inbox(node, name, "token")
+    node.token = new_token(node, "boss", "admin")
+    assert send(node, f"{name}?token={node.token}", b"by token", {}).status == 200
+    assert change(node, name, inbox="standard", inbox_secret=SECRET).status == 200
+    for identity in ("1", "2"):
+        svix = {"svix-id": "2", "svix-timestamp": "1"}
+        assert post(node, name, identity=identity, kind="standard", headers=svix).status == 200
+    node.publisher(receiver.url, name, body_format="original", ordering="strict")
+    arrived = [each.headers for each in receiver.wait_requests(3)]
+    assert ["webhook-signature" in each for each in arrived] == [False, True, True]
+    assert ["svix-signature" in each for each in arrived] == [False, False, True]
