@@ -17,7 +17,7 @@ from typing import NamedTuple
 import jetstream
 from backlog import PAYLOAD_BYTES, TOOLS, FastReceiver, add_publisher, add_topic, build
 from compare import format_ratio
-from job_writes import add_keys, bench_writes, keys_flag
+from job_writes import add_keys, bench_writes, keys_flag, programs
 from nodes import TOPIC, Cluster, Node, free_port
 
 PARTS = ("rates", "jetstream", "writes")
@@ -118,7 +118,7 @@ def print_row(name: str, sides: list[list[Figures]]) -> None:
 def bench_rates(arguments: argparse.Namespace) -> None:
     with contextlib.ExitStack() as stack:
         clusters = []
-        for binary in filter(None, (arguments.binary, arguments.against)):
+        for binary in programs(arguments):
             cluster = Cluster(binary, arguments.data_dir, [keys_flag(arguments), *arguments.flags])
             stack.callback(cluster.close)
             leader = cluster.leader

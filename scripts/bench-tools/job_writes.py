@@ -25,6 +25,10 @@ BATCH = 1000
 SECTOR_BYTES = 512
 
 
+def programs(arguments: argparse.Namespace) -> list[Path]:
+    return [each for each in (arguments.binary, arguments.against) if each]
+
+
 def keys_flag(arguments: argparse.Namespace) -> str:
     return f"--max-idempotency-keys={arguments.keys + 10_000_000}"
 
@@ -113,7 +117,7 @@ def measure(binary: Path, arguments: argparse.Namespace) -> None:
 def bench_writes(arguments: argparse.Namespace) -> None:
     if os.geteuid() != 0:
         sys.exit("bench: the part `writes` needs root, for a loop device")
-    for binary in filter(None, (arguments.binary, arguments.against)):
+    for binary in programs(arguments):
         print(f"\n{binary}, beside {arguments.keys:,} keys\n")
         print("| messages/s | KiB a message | writes/s | GB a day |\n|---|---|---|---|")
         measure(binary, arguments)
