@@ -110,6 +110,32 @@ bool limited_moves_credentials(enum role limited, enum publisher_type type)
     return limited == 0 || (limited != ROLE_SUBSCRIBE && type != PUBLISHER_LINK);
 }
 
+/* Returns the host of a URL, without user and port. */
+static struct slice host_of(struct slice url)
+{
+    size_t begin = 0;
+    size_t end = 0;
+    for (int slashes = 0; end < url.length && url.data[end] != '?' && url.data[end] != '#'; end++) {
+        if (url.data[end] == '/' && ++slashes > 2)
+            break;
+        if (url.data[end] == '/' || url.data[end] == '@')
+            begin = end + 1;
+    }
+    const uint8_t *colon = begin < end ? memrchr(url.data + begin, ':', end - begin) : NULL;
+    if (colon != NULL && url.data[end - 1] != ']')
+        end = (size_t)(colon - url.data);
+    return begin < end ? slice_of(url.data + begin, end - begin) : slice_of(NULL, 0);
+}
+
+static bool keeps_host(struct slice old_url, struct slice new_url)
+{
+    struct slice old = host_of(old_url);
+    struct slice new = host_of(new_url);
+    return new.length > 0 && old.length ==
+                                 new.length &&strncasecmp((const char *)old.data,
+                                                          (const char *)new.data, new.length) == 0;
+}
+
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,
                             struct publisher_options *new)
 {
@@ -122,7 +148,8 @@ void limited_mark_publisher(enum role limited, uint32_t level, const struct publ
     if (limited == ROLE_SUBSCRIBE) {
         new->url_is_customers |= sets_target || sets_server;
         new->is_customers |= sets_target || sets_server || old->body_format != new->body_format;
-    } else if (sets_target && (sets_server || !has_server)) {
+    } else if (old == NULL || (!keeps_host(old->target, new->target) &&
+                               !keeps_host(old->oauth_token_url, new->oauth_token_url))) {
         new->url_is_customers = false;
     }
 }

@@ -57,7 +57,7 @@ uint32_t limited_publishers_max(enum role limited, const struct topic_options *t
 bool limited_moves_credentials(enum role limited, enum publisher_type type);
 /* Records in `new` what a customer has chosen:
  *
- *     url_is_customers   the target or the token URL, until somebody else replaces them.
+ *     url_is_customers   the target or the token URL, until somebody else changes their hosts.
  *                        --target-allow does not apply to them
  *     is_customers       those, or the format, at any time. Nothing is signed for the publisher
  *                        with the secret of an inbox */

@@ -346,10 +346,10 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
         assert patch(customer, made, **literal).status == 400
     vendor.wait_backlog(customer.publisher(outside.url)["id"])
 
-    assert patch(vendor, made, description="no new URL").status == 200
+    assert patch(vendor, made, target=f"http://INTERNAL.test:{internal.port}/a@b").status == 200
     assert vendor.stop() == 0
     vendor.start()
     assert vendor.post(f"/api/publishers/{made}/test").json()["data"]["test"]["class"] == "policy"
-    assert patch(vendor, made, target=f"{named}/vouched").status == 200
+    assert patch(vendor, made, target=f"http://127.0.0.1:{internal.port}/vouched").status == 200
     vendor.wait_backlog(made)
     assert [each.path for each in internal.arrived()] == ["/own", "/vouched"]
