@@ -15,6 +15,7 @@ enum {
     CHECK_TICK_MS = 250,    /* The checks of many publishers share a turn of the loop. */
     EARLY_PROBES_MAX = 128, /* In one outage: each leaves a record in the store. */
     AGED_MS = 60 * 1000,    /* The strictest receivers refuse a webhook from this age on. */
+    AGED_GAP_MS = 50,       /* Between probes with such ones: the secret may just be wrong. */
 };
 
 static const struct attempt *cause_of(const struct pipeline *pipeline)
@@ -45,7 +46,8 @@ void outage_note(struct pipeline *pipeline, const struct slot *slot, const struc
     if (is_open) {
         pipeline->outage.probed_ms = now_ms;
         pipeline->outage.probed_retry = slot->failed;
-        pipeline->outage.probed_aged = !slot->failed && may_have_aged(slot, attempt, now_ms);
+        pipeline->outage.probed_aged = pipeline->options.body_format == BODY_ORIGINAL &&
+                                       !slot->failed && may_have_aged(slot, attempt, now_ms);
         if (pipeline->outage.probed_aged)
             pipeline->outage.early_probes = 0;
         pipeline->outage.check_ms = 0;
@@ -79,7 +81,7 @@ static void plan_early_probe(struct pipeline *pipeline, uint64_t now_ms)
                                                        ? BREAKER_FIRST_PROBE_MS
                                                        : backoff_ms_max(options->retry_seconds));
     if (pipeline->outage.probed_aged)
-        at_ms = now_ms;
+        at_ms = pipeline->outage.probed_ms + AGED_GAP_MS;
     if (!prefers_new(pipeline) || options->ordering == ORDERING_STRICT ||
         pipeline->feed.next > pipeline->feed.last_position ||
         pipeline->outage.early_probes >= EARLY_PROBES_MAX || pipeline->throttle.until_ms > at_ms ||
