@@ -96,6 +96,7 @@ def test_copy_on_write_needs_no_room(btrfs, new_node):
     node = new_node("--min-free-bytes=0", directory=btrfs.path / "data")
     node.topic()
     identity = node.publish(1)["id"]
+    node.message(identity)  # The store commits, and is idle.
     wait_segments(node)
     fill(btrfs.path)
     assert node.message(identity)["topic"] == "orders"
