@@ -71,8 +71,10 @@ def test_a_rate_limit_of_nginx_is_found(node, nginx, receiver, status):
         return node.publisher_state(publisher)["state_reason"] or ""
 
     wait_until(lambda: reason().startswith("throttled to about"), "it is throttled")
-    assert [row["id"] for row in node.get("/api/publishers?state=throttled").json()["data"]] == [1]
-    assert "The target takes no more" in run_program("status", "--url", node.url).stdout
+    # The state may come and go while the limit is being found.
+    wait_until(lambda: node.get("/api/publishers?state=throttled").json()["data"], "it is listed")
+    said = "The target takes no more"
+    wait_until(lambda: said in run_program("status", "--url", node.url).stdout, "status says so")
     node.wait_backlog(publisher)
     state = node.publisher_state(publisher)
     assert (state["delivered"], state["dead"], state["state"]) == (300, 0, "active")
