@@ -3,6 +3,7 @@
 
 #include "base/logger.h"
 #include "storage/apply/meta.h"
+#include "storage/db/pages.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -164,12 +165,29 @@ static int replace_store(struct repair *repair, const char *path,
     return rc;
 }
 
+/* Leaves the error of the copy as it is, because more space is the way out if this fails. */
+static bool correct_in_place(struct repair *repair, const char *path,
+                             const struct store_options *options)
+{
+    struct error *copy_error = repair->error;
+    struct error ignored = {0};
+    *repair = (struct repair){.error = &ignored, .losses = repair->losses};
+    bool done = pages_check(path, NULL, PAGES_ALL, &ignored) == 0 &&
+                machine_open(path, options, &repair->store, &ignored) == 0 &&
+                repair_correct(repair, path) == 0 && run_steps(repair) == 0;
+    store_close(repair->store);
+    repair->error = copy_error;
+    return done;
+}
+
 int store_repair(const char *directory, const struct store_options *options,
                  struct repair_report *ret_report, struct encoder *losses, struct error *error)
 {
     struct error failure = {0};
     struct repair repair = {.error = &failure, .losses = losses};
     int rc = replace_store(&repair, directory, options);
+    if (rc == ERR_NO_SPACE && correct_in_place(&repair, directory, options))
+        rc = 0;
     if (rc != 0)
         return error_set(error, rc, "repair the store in %s: %s", directory, failure.text);
     *ret_report =

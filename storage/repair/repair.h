@@ -9,7 +9,8 @@
  * no stand-in.
  *
  * Never repair a member of a cluster: the result is not what the others have.
- * Thread: one; the store must not be open. It needs disk space for the copy. */
+ * Thread: one; the store must not be open. Without space for the copy, only wrong bits in values
+ * are corrected. */
 #ifndef POSTOFFICE_STORAGE_REPAIR_H
 #define POSTOFFICE_STORAGE_REPAIR_H
 

@@ -1,4 +1,5 @@
-/* Copies the records that are sound, or can be corrected, into a new store. */
+/* Copies the records that are sound, or can be corrected, into a new store. Where that does not fit,
+ * corrects them in place. */
 #include "storage/repair/repair_internal.h"
 
 #include "storage/db/pages.h"
@@ -173,6 +174,46 @@ int repair_copy(struct repair *repair, const char *from, const char *to, uint64_
     transaction_abort(&transaction);
     repair->transaction = NULL;
     environment_close(salvage.environment);
+    arena_close(&salvage.arena);
+    encoder_close(&salvage.scratch);
+    return rc;
+}
+
+/* ---- In place ---- */
+
+/* Fails at any damage but one wrong bit in a value, which has misled no search. */
+static int on_record_in_place(void *context, struct slice key, struct slice value, bool found)
+{
+    struct salvage *salvage = context;
+    if (!found || key.length == 0 || key.length >= KEY_SIZE_MAX || value.length < RECORD_CHECK_SIZE)
+        return ERR_CORRUPT;
+    struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
+    salvage->missing -= salvage->missing > 0;
+    if (!is_sound(salvage->database, key, content)) {
+        if (content.length > CORRECTED_BYTES_MAX || !correct(salvage, key, value) ||
+            !slice_equal(key, key_slice(&salvage->corrected->key)))
+            return ERR_CORRUPT;
+        content = salvage->corrected->content;
+        salvage->repair->corrected++;
+    }
+    if (database_replicated(salvage->database))
+        state_hash_add(&salvage->repair->copied_hash,
+                       state_hash_term((uint8_t)salvage->database, key, content));
+    return 0;
+}
+
+int repair_correct(struct repair *repair, const char *directory)
+{
+    struct salvage salvage = {.repair = repair};
+    const struct pages_visitor visitor = {on_database, on_record_in_place, &salvage};
+    int rc = pages_salvage(directory, &visitor, &repair->page_faults, repair->error);
+    if (rc == 0)
+        rc = repair->page_faults > 0 ? ERR_CORRUPT : end_database(&salvage);
+    if (rc == 0)
+        rc = machine_begin(repair->store, repair->error);
+    for (struct corrected *one = salvage.corrected; rc == 0 && one != NULL; one = one->next)
+        rc = record_put(&repair->store->transaction, one->database, key_slice(&one->key),
+                        one->content, repair->error);
     arena_close(&salvage.arena);
     encoder_close(&salvage.scratch);
     return rc;

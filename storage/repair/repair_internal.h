@@ -40,5 +40,7 @@ int repair_deliveries(struct repair *repair);
 
 /* Makes the store that the steps work on. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
+/* Instead corrects wrong bits in the open store. Errors: ERR_CORRUPT if there is other damage. */
+int repair_correct(struct repair *repair, const char *directory);
 
 #endif

@@ -9,6 +9,8 @@ import pytest
 
 from load import Writers
 from node import wait_until
+from store_file import damage
+from test_repair import expect_sound, start_damaged
 from volume import MIB, ThinVolume, Volume
 
 pytestmark = pytest.mark.on_disk
@@ -103,3 +105,30 @@ def test_copy_on_write_needs_no_room(btrfs, new_node):
     assert node.stop() == 0
     node.start()
     assert node.message(identity)["topic"] == "orders"
+
+
+@pytest.fixture
+def ext4(tmp_path):
+    volume = Volume(tmp_path)
+    try:
+        yield volume.mount(tmp_path / "image", 512 * MIB, ["mkfs.ext4", "-q", "-m0"])
+    finally:
+        volume.close()
+
+
+def test_wrong_bits_are_corrected_where_no_copy_fits(ext4, new_node):
+    node = new_node("--min-free-bytes=0", directory=ext4.path / "data")
+    node.topic()
+    node.publish("kept")
+    node.publish_many(["x" * 500_000] * 24)
+    wait_segments(node)
+    assert node.stop() == 0
+    for database in ("topic", "msg"):
+        damage(node, database, bits=1)
+    free = os.statvfs(ext4.path)
+    with open(ext4.path / "ballast", "wb") as ballast:
+        os.posix_fallocate(ballast.fileno(), 0, free.f_bavail * free.f_frsize - 6 * MIB)
+    start_damaged(node)
+    assert node.message(1)["payload"] == "kept"
+    (ext4.path / "ballast").unlink()
+    expect_sound(node)
