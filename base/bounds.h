@@ -243,7 +243,7 @@ enum {
     BOUND_TOPIC_NAME = 255,
     BOUND_KEY = 255,
     BOUND_IDEMPOTENCY_KEY = 255,
-    /* Keys of requests that are remembered: a day of 115 a second, and some 2 GiB of the store.
+    /* Keys of requests that are remembered: a day of 115 a second, and up to 4 GiB of the store.
      * Beyond it a request with a new key gets 429. --max-idempotency-keys replaces it. */
     BOUND_IDEMPOTENCY_KEYS = 10 * 1000 * 1000,
     /* For so many of those, one hint may wait in memory: 33,000 in all. More would share more
