@@ -158,8 +158,9 @@ static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, enu
  * short. */
 static bool follows_jump(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
+    enum { SKEW_MS = 60 * 1000 }; /* The last leader's clock may just have been a little ahead. */
     uint64_t upto_ms = pipeline->restrictions->trusted_upto_ms;
-    return slot->tried_ms > now_ms ||
+    return slot->tried_ms > now_ms + SKEW_MS ||
            (slot->tried_ms != 0 && slot->tried_ms <= upto_ms && upto_ms < now_ms);
 }
 
