@@ -14,6 +14,7 @@ network is touched. What a test makes goes with Network.close().
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -131,7 +132,17 @@ class Network:
         run("ip", "netns", "add", namespace)
         self._made.append(namespace)
 
+    def _remove_leftovers(self):
+        """A run that was killed leaves its network, which would get this subnet's packets."""
+        plugs = run("ip", "-brief", "address", "show", "to", self.address(HERE))
+        for tag in re.findall(r"^(po\d+n\d+)x@", plugs, re.MULTILINE):
+            # The plug of a network that was closed may be going by itself.
+            subprocess.run(["ip", "link", "del", f"{tag}x"], check=False, capture_output=True)
+            for namespace in re.findall(rf"^{tag}-\S+", run("ip", "netns", "list"), re.MULTILINE):
+                run("ip", "netns", "del", namespace)
+
     def _build(self):
+        self._remove_leftovers()
         switch = self._switch
         self._add(switch)
         lines = ["link add br0 type bridge", "link set br0 up"]
