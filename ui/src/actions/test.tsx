@@ -44,7 +44,9 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                         <p class="soft">
                             {good
                                 ? 'The target accepts requests.'
-                                : 'Messages would get the same answer now.'}{' '}
+                                : publisher.body_format === 'original' && attempt.status !== null
+                                  ? 'A test lacks the sender’s headers and signature, so webhooks may get another answer.'
+                                  : 'Messages would get the same answer now.'}{' '}
                             No message was used for it.
                         </p>
                     </>

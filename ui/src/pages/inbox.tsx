@@ -79,6 +79,16 @@ export function Inbox({ topic }: { topic: Topic }) {
                     <dd>
                         <code>{address}</code> <Copy text={address}>Copy</Copy>
                     </dd>
+                    {topic.inbox !== 'token' ? null : (
+                        <>
+                            <dt>The sender needs</dt>
+                            <dd>
+                                A token that may publish to this topic, in{' '}
+                                <code>{topic.inbox_auth_header ?? 'Authorization: Bearer'}</code> or as{' '}
+                                <code>?token=</code>
+                            </dd>
+                        </>
+                    )}
                     {requests == null ? null : (
                         <>
                             <dt>Since the leader’s start</dt>

@@ -301,7 +301,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_auth_header',
         label: 'Header with the signature or token',
-        hint: 'Such as x-signature. A token may also come in Authorization, or as ?token=.',
+        hint: 'Such as x-signature. A token needs none: it may come in Authorization, or as ?token=.',
         kind: 'text',
         first: true,
         shown: isGeneric,

@@ -10,6 +10,7 @@ import { SecretOnce } from '../parts/secret.tsx'
 import { Time } from '../parts/time.tsx'
 import { now } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
+import { wholeAddress } from '../state/route.ts'
 import { session, signIn } from '../state/session.ts'
 
 const roles: [Token['role'], string][] = [
@@ -30,6 +31,7 @@ const lives: [number, string][] = [
 
 interface Made {
     name: string
+    role: Token['role']
     token: string
 }
 
@@ -58,6 +60,12 @@ export function NewToken() {
             }}
         >
             Copy it now: it is not stored, and not shown again.
+            {made.role !== 'subscribe' ? null : (
+                <>
+                    {' '}
+                    This link signs the customer in: <code>{wholeAddress(`./#token=${made.token}`)}</code>
+                </>
+            )}
         </SecretOnce>
     )
 }

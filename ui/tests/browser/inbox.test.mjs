@@ -5,7 +5,7 @@ import test from 'node:test'
 import { open, press, says, startCluster } from '../world.mjs'
 
 test('an inbox is made in the form, shows its refusals, and keeps its secret', async (t) => {
-    const { cluster } = await startCluster(1)
+    const { cluster, receiver } = await startCluster(1)
     const { url } = cluster.nodes[0]
     const post = async (secret, body = 'payload=1') => {
         const headers = {
@@ -33,10 +33,14 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     await page.goto(`${url}/publishers/new`)
     await page.getByLabel('Topic').fill('github')
     await page.getByLabel('Body', { exact: true }).waitFor()
-    await page.getByLabel('Target').fill('http://127.0.0.1:9/')
+    await page.getByLabel('Target').fill(`${receiver.url}/checks`)
     await press(page, 'Create publisher')
     await page.waitForURL(/publishers\/1$/)
     assert.equal((await cluster.api('GET', '/api/publishers/1')).body_format, 'original')
+    receiver.answer('/checks', 400, 'no signature')
+    await press(page, 'Test')
+    await says(page, /A test lacks the sender’s headers and signature/)
+    await press(page, 'Close')
 
     assert.equal(await post('the right one', 'x'.repeat(1_100_000)), 413)
     await press(page, 'Overview', 'link')
@@ -49,6 +53,11 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     await press(page, 'Save')
     await says(page, 'Also keeps headers')
     assert.equal(await post('the right one'), 200)
+
+    await press(page, 'Edit', 'link')
+    await page.getByLabel('Takes webhooks from').selectOption('token')
+    await press(page, 'Save')
+    await says(page, /A token that may publish to this topic/)
 
     await press(page, 'Edit', 'link')
     await page.getByLabel('Takes webhooks from').selectOption('')

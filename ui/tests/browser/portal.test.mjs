@@ -117,6 +117,7 @@ test('a token for a customer is made with an expiry', async (t) => {
     await press(page, 'Create token')
     const secret = page.getByRole('dialog', { name: 'The token of guest' }).locator('pre')
     assert.match(await secret.innerText(), /^po_/)
+    await says(page, `${url}/#token=${await secret.innerText()}`)
     const made = (await cluster.api('GET', '/api/tokens')).data.find((one) => one.name === 'guest')
     assert.equal(made.role, 'subscribe')
     assert.equal(Math.round((Date.parse(made.expires_at) - Date.parse(made.created_at)) / 3_600_000), 24)
