@@ -131,6 +131,7 @@ def test_lines_of_help_fit():
     for path in leaves():
         for line in help_of(*path).split("\nExamples:")[0].splitlines():
             assert len(line) <= 80 or line.startswith("Usage: "), line
+            assert "(null)" not in line
 
 
 def test_help_of_serve_has_every_setting():

@@ -85,7 +85,9 @@ void help_usage(const struct subcommand *command, const char *path, FILE *to)
     if (command->arguments != NULL)
         fprintf(to, " %s", command->arguments);
     for (unsigned i = 0; i < count; i++)
-        if (flags[i]->required)
+        if (flags[i]->required && flags[i]->value == NULL)
+            fprintf(to, " --%s", flags[i]->name);
+        else if (flags[i]->required)
             fprintf(to, " --%s=%s", flags[i]->name, flags[i]->value);
     fprintf(to, " [OPTION...]\n");
 }
