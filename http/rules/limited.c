@@ -1,6 +1,7 @@
 #include "http/rules/limited.h"
 
 #include "base/bounds.h"
+#include "base/slice_parse.h"
 #include "storage/model/feature_level.h"
 
 #include <assert.h>
@@ -129,11 +130,8 @@ static struct slice host_of(struct slice url)
 
 static bool keeps_host(struct slice old_url, struct slice new_url)
 {
-    struct slice old = host_of(old_url);
-    struct slice new = host_of(new_url);
-    return new.length > 0 && old.length ==
-                                 new.length &&strncasecmp((const char *)old.data,
-                                                          (const char *)new.data, new.length) == 0;
+    struct slice host = host_of(new_url);
+    return host.length > 0 && slice_equal_ignoring_case(host_of(old_url), host);
 }
 
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,

@@ -69,7 +69,7 @@ def test_the_query_goes_on_and_no_token_does(follower, make, name, receiver):
     follower.publisher(receiver.url, name, body_format="original", ordering="strict")
     gitlab = {"x-gitlab-token": token, "x-gitlab-event": "push", "postoffice-query": "forged"}
     for query, headers, status in (
-        (f"?order=4+7%26&token={token}&b&token={token}", {}, 200),
+        (f"?order=4+7%26&token={token}&b&Token={token}", {}, 200),
         (f"?access_token={token}&{long}", {}, 200),
         ("", gitlab, 200),
         ("", {"x-gitlab-token": "wrong"}, 401),
