@@ -15,6 +15,7 @@ import random
 import re
 import time
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 
@@ -37,6 +38,7 @@ STEPS = 15
 MESSAGES_PER_STEP = 6
 STEP_SECONDS = 2
 SPARE_DESCRIPTORS = 4  # Log segments and probes come and go.
+CURL_LOOPS = 4  # For HTTP, links, Pub/Sub and recovery.
 SPARE_HEAP_KIB = 24 * 1024
 
 
@@ -253,7 +255,9 @@ class World:
 
 
 def descriptors(node):
-    return len(os.listdir(f"/proc/{node.process.pid}/fd"))
+    """Without the socket pairs that libcurl opens when a kind of request is first made."""
+    pairs = len(Path(f"/proc/{node.process.pid}/net/unix").read_text().splitlines()[1:]) // 2
+    return len(os.listdir(f"/proc/{node.process.pid}/fd")) - 2 * min(pairs, CURL_LOOPS)
 
 
 def is_connected(world, node):
