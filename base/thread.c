@@ -3,10 +3,6 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
-enum { NICENESS = 10 };
 
 const int process_signals[PROCESS_SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
@@ -29,8 +25,9 @@ void thread_take_signals(void)
     mask_signals(SIG_UNBLOCK);
 }
 
-void thread_give_way(const char *name)
+void thread_give_way(const char *name, int niceness)
 {
     prctl(PR_SET_NAME, name);
-    setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICENESS);
+    /* On Linux, 0 is the calling thread. */
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
 }

@@ -3,9 +3,11 @@
 #ifndef POSTOFFICE_BASE_THREAD_H
 #define POSTOFFICE_BASE_THREAD_H
 
-/* Names the calling thread (15 letters), and gives it a low priority: beside one busy thread it
- * gets a tenth of a core. */
-void thread_give_way(const char *name);
+/* Beside one busy thread of the process, these get a tenth and a seventieth of a core. */
+enum { THREAD_NICE = 10, THREAD_NICEST = 19 };
+
+/* Names the calling thread (15 letters), and adds to the niceness that it has inherited. */
+void thread_give_way(const char *name, int niceness);
 
 /* Signals that end the process or have it read files again. */
 enum { PROCESS_SIGNALS = 3 };

@@ -128,7 +128,7 @@ static void *backup_main(void *argument)
     struct backup *backup = argument;
     struct view *view = NULL;
     struct error error = {0};
-    thread_give_way("backup");
+    thread_give_way("backup", THREAD_NICE);
     wait_for_commit(backup);
     int rc = view_begin(backup->owner->parts.store, &view, &error);
     if (rc == 0)

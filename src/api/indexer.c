@@ -11,22 +11,18 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "base/thread.h"
 
 #include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/statvfs.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 enum {
     REST_MS = 500,
     SWEEP_EVERY_MS = 5000,
     /* After an error: disk problems rarely go away sooner. */
     ERROR_REST_MS = 30 * 1000,
-    NICENESS = 19,
 };
 
 struct indexer {
@@ -106,8 +102,7 @@ static uint64_t work(struct indexer *indexer)
 static void *indexer_main(void *argument)
 {
     struct indexer *indexer = argument;
-    prctl(PR_SET_NAME, "indexer");
-    setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICENESS);
+    thread_give_way("indexer", THREAD_NICEST);
     while (rest(indexer, work(indexer)))
         ;
     return NULL;

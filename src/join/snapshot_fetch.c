@@ -139,7 +139,7 @@ static void *run(void *argument)
     struct snapshot_fetch *fetch = argument;
     struct error error = {.code = ERR_UNAVAILABLE, .text = "no other member is known"};
     char best[JOIN_TEXT_SIZE] = "";
-    thread_give_way("snapshot fetch");
+    thread_give_way("snapshot fetch", THREAD_NICE);
     if (fetch->join.url != NULL)
         (void)join_url_ask(&fetch->join, fetch->token, &fetch->members, &error);
     if (!ask_all(fetch, best, &error)) {

@@ -100,7 +100,7 @@ static void *run(void *argument)
     struct snapshot *snapshot = argument;
     const struct snapshot_sender_parts *parts = &snapshot->sender->parts;
     struct view *view = NULL;
-    thread_give_way("snapshot sender");
+    thread_give_way("snapshot sender", THREAD_NICE);
     snapshot->waiter = (struct writer_waiter){.index = snapshot->index, .ready = on_applied};
     writer_wait(parts->writer, &snapshot->waiter);
     uv_sem_wait(&snapshot->resume);

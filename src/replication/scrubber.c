@@ -5,15 +5,12 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "base/thread.h"
 
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 enum {
     STEP_BYTES = 512 * 1024,
@@ -21,8 +18,7 @@ enum {
     /* And at least so many times as long as the step took: a disk or processor that is busy makes
      * it longer. */
     REST_TIMES = 50,
-    ERROR_REST_MS = 60 * 1000, /* When the store cannot be read now. */
-    NICENESS = 19,
+    ERROR_REST_MS = 60 * 1000,  /* When the store cannot be read now. */
     PASS_MS = 24 * 3600 * 1000, /* From one beginning to the next. */
 };
 
@@ -90,8 +86,7 @@ static bool run_pass(struct scrubber *scrubber)
 static void *scrubber_main(void *argument)
 {
     struct scrubber *scrubber = argument;
-    prctl(PR_SET_NAME, "scrubber");
-    setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), NICENESS);
+    thread_give_way("scrubber", THREAD_NICEST);
     uint64_t began_ms = clock_ms();
     while (run_pass(scrubber)) {
         uint64_t passed_ms = clock_ms() - began_ms;

@@ -2,14 +2,11 @@
 
 #include "base/bounds.h"
 #include "base/memory.h"
+#include "base/thread.h"
 
 #include <assert.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 struct readers {
     struct store *store;
@@ -39,9 +36,7 @@ static void run_job(struct readers *readers, struct read_job *job)
 static void *reader_main(void *argument)
 {
     struct readers *readers = argument;
-    prctl(PR_SET_NAME, "store-reader");
-    if (readers->niceness != 0)
-        setpriority(PRIO_PROCESS, (id_t)syscall(SYS_gettid), readers->niceness);
+    thread_give_way("store-reader", readers->niceness);
     while (queue_wait(&readers->todo, 0)) {
         struct queue_item *item = queue_take_one(&readers->todo);
         if (item != NULL)

@@ -1,8 +1,11 @@
 """What a node finds on its machine: limits, and other versions of libraries."""
 
+import os
 from pathlib import Path
 
 import pytest
+
+from node import wait_until
 
 GIB = 1 << 30
 
@@ -24,3 +27,17 @@ def test_no_other_libraft_is_loaded(node):
     maps = Path(f"/proc/{node.process.pid}/maps").read_text()
     assert "libuv" in maps
     assert "libraft" not in maps
+
+
+def test_background_threads_give_way_from_the_priority_of_the_process(new_node):
+    """With a fixed niceness they starved in a process that had a high priority."""
+    node = new_node(prefix=["nice", "-n", "3"])
+    pid = node.process.pid
+    own = os.getpriority(os.PRIO_PROCESS, pid)
+
+    def readers():
+        tasks = Path(f"/proc/{pid}/task").iterdir()
+        ids = [int(each.name) for each in tasks if (each / "comm").read_text() == "store-reader\n"]
+        return {os.getpriority(os.PRIO_PROCESS, each) for each in ids}
+
+    wait_until(lambda: readers() == {own, min(own + 10, 19)}, "searches give way")
