@@ -175,6 +175,14 @@ enum {
      * request are granted once they are applied. */
     BOUND_EARLY_GRANT_MESSAGES = 64,
     BOUND_RESPONSE_READ = 64 * 1024,
+    /* Polls that wait for requests: half of the connections and of the forwarded calls, so that
+     * publishing has the rest. A quarter more may stay for a moment. */
+    BOUND_POLLS = 2048,
+    BOUND_POLLS_EACH = 16, /* Of one token. */
+    /* Requests in the answer to a poll, and their size unless there is only one: it is written on the
+     * loop, and may cross a thin line. */
+    BOUND_POLL_REQUESTS = 1000,
+    BOUND_POLL_BYTES = 1024 * 1024,
     /* Changes of topics and publishers that wait for one another. */
     BOUND_EDITS = 1024,
     /* HTTP API. */

@@ -64,6 +64,7 @@ struct exchange {
     enum exchange_step step;
     int status;
     bool closes; /* The connection ends after the answer, with input unread. */
+    bool is_far; /* The client may read it at a quarter of the usual rate. */
     uint32_t header_count;
     struct slice content;
     struct encoder owned; /* It holds content that is too large for the room. */

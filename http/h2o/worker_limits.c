@@ -67,9 +67,10 @@ static void log_cut(struct connection *connection, size_t bytes, bool crowds, ui
 
 static bool is_overdue(const struct transfer *transfer, const struct sweep *sweep)
 {
+    size_t bytes = transfer->exchange.content.length * (transfer->exchange.is_far ? 4 : 1);
     return (transfer->exchange.abandoned && !transfer->is_reset) ||
            timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms, sweep->now_ms,
-                            transfer->is_reset ? 0 : transfer->exchange.content.length);
+                            transfer->is_reset ? 0 : bytes);
 }
 
 /* Returns the size of the answers that wait for the client. */

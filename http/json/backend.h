@@ -21,6 +21,7 @@
 #include "storage/model/history.h"
 #include "storage/model/id_space.h"
 #include "storage/model/link_mark.h"
+#include "storage/model/pull.h"
 #include "storage/model/results.h"
 
 /* A caller is anonymous as long as no token exists. Otherwise its token is in a node's file or in
@@ -237,6 +238,12 @@ struct backend_failures {
     uint64_t since_ms; /* Counting began then. */
 };
 
+struct backend_polled {
+    struct pull_answer *answer; /* Only the backend reads it. */
+    uint32_t publishers;        /* The token may fetch the requests of so many. */
+    uint32_t retry_seconds;     /* There was no room for the poll to wait; 0: there was. */
+};
+
 struct backend_result {
     uint64_t ticket;
     int code;           /* 0 or ERR_*; http/json/problem.c maps it to a status. */
@@ -258,6 +265,7 @@ struct backend_result {
         struct backend_messages messages;
         struct backend_tokens tokens;
         struct backend_failures failures;
+        struct backend_polled polled;
         const struct audit_page *audit;
         const struct history_page *history;
         struct slice outgoing;  /* This is a request to a target, as JSON. */
@@ -275,6 +283,7 @@ struct publisher_activity {
     uint64_t next_attempt_ms;
     uint64_t limited_until_ms; /* A rate holds the publisher until then; 0: none does. */
     double paced_per_second;   /* That rate, if it is the target's; 0: it is the publisher's own. */
+    uint64_t absent_ms;        /* Nobody has polled its pull:// target since then; 0: not so. */
     struct backend_outcomes {
         uint64_t by_class[ATTEMPT_EXPIRED + 1]; /* enum attempt_class */
         uint64_t dead;
@@ -378,6 +387,8 @@ struct backend_metrics {
     uint64_t open_circuits;
     uint64_t oldest_age_us;
     uint64_t deliveries_in_flight;
+    uint64_t polls;
+    uint64_t absent_publishers;
     uint64_t attempts_succeeded;
     uint64_t attempts_failed;
     uint64_t deliveries_delivered;
@@ -485,6 +496,7 @@ enum backend_consistency {
 };
 
 struct backup;
+struct json_writer;
 
 /* Each of these belongs to one topic. */
 enum backend_resource { RESOURCE_PUBLISHER, RESOURCE_MESSAGE, RESOURCE_REPLAY };
@@ -511,6 +523,13 @@ struct backend {
     uint32_t (*links)(void *context, struct arena *arena, const struct link_view **ret_links);
     /* Removes the marks of a site. Errors: ERR_NOT_FOUND. */
     void (*link_forget)(void *context, uint64_t ticket, struct slice topic, struct slice site);
+
+    /* Takes the results and marks the stale ones before it returns. Sets `polled` when the poll ends.
+     * Errors: ERR_CONFLICT for a second fetcher of a link. */
+    void (*pull)(void *context, uint64_t ticket, const struct pull_poll *poll);
+    /* Writes the requests for that poll as elements of a list. Without this call it gets none. */
+    void (*pull_write)(void *context, const struct backend_polled *polled,
+                       struct json_writer *json);
 
     /* Sets `topics`, as all operations on topics do except the deletion. Errors: ERR_EXISTS on
      * `name`. */

@@ -91,6 +91,10 @@ static enum cause cause_of_backlog(const struct publisher_view *view,
 static enum cause cause_of(const struct publisher_view *view,
                            const struct publisher_activity *activity, uint64_t now_ms)
 {
+    if (activity->absent_ms != 0 && !view->publisher.paused &&
+        (view->counts.backlog > 0 || (activity->absent_ms + DIAGNOSIS_ABSENT_MS <= now_ms &&
+                                      view->counts.dead + view->counts.ambiguous == 0)))
+        return CAUSE_ABSENT;
     switch (publisher_condition(view, activity->limited_until_ms > now_ms, now_ms)) {
     case PUBLISHER_PAUSED:
         return CAUSE_PAUSED;
@@ -208,6 +212,8 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
     bool needs_token = options->oauth_token_url.length > 0 || options->type == PUBLISHER_PUBSUB;
     advise(diagnosis, view, remedy(error), "publisher errors", "");
     diagnosis->detail = error->response;
+    if (error->class == ATTEMPT_CONNECT && target_is_pulled(options->target))
+        diagnosis->advice = "Start the service that the receiver forwards to.";
     if (error->status != 0) {
         print(diagnosis->text, "The target answers %u%s.", error->status, consequence);
     } else if (needs_token && error->class == ATTEMPT_CONNECT && !lacks_descriptors(error)) {
@@ -232,6 +238,18 @@ static void describe_pause(struct diagnosis *diagnosis, const struct publisher_v
            "publisher resume", "");
     if (!is_gone)
         diagnosis->detail = reason;
+}
+
+static void describe_absence(struct diagnosis *diagnosis, const struct publisher_view *view,
+                             uint64_t since_ms)
+{
+    struct slice name = pull_name(view->publisher.options.target);
+    char time[TIME_TEXT_SIZE];
+    print(diagnosis->text, "The receiver is absent: the token %.*s has not polled since %s.",
+          (int)name.length, (const char *)name.data, time_text(since_ms, time));
+    diagnosis->advice = "Start the receiver with that token, which must have this topic. Waiting "
+                        "uses no attempts.";
+    print(diagnosis->command, "postoffice forward URL");
 }
 
 void pace_describe(struct encoder *out, double per_second)
@@ -354,6 +372,9 @@ static void describe(struct diagnosis *diagnosis, const struct publisher_view *v
         return;
     case CAUSE_PAUSED:
         describe_pause(diagnosis, view);
+        return;
+    case CAUSE_ABSENT:
+        describe_absence(diagnosis, view, activity->absent_ms);
         return;
     case CAUSE_CIRCUIT_OPEN:
         describe_failure(diagnosis, view, &view->circuit.error, ", so its circuit is open");

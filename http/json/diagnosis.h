@@ -11,27 +11,30 @@
 
 /* Messages that have waited for less than this are merely on their way. */
 enum { DIAGNOSIS_LATE_MS = 5000 };
+/* A receiver that misses no message is called absent only after this time. */
+enum { DIAGNOSIS_ABSENT_MS = 60 * 1000 };
 
 /* If several causes apply, the diagnosis has the one that must end first. */
 #define CAUSES(X)                                                                                  \
     X(CAUSE_NONE, 0, "none")                                                                       \
     X(CAUSE_PAUSED, 1, "paused")                                                                   \
-    X(CAUSE_CIRCUIT_OPEN, 2, "circuit_open")                                                       \
-    X(CAUSE_RETRY_AFTER, 3, "retry_after")                                                         \
-    X(CAUSE_THROTTLED, 4, "throttled")   /* To the pace that the target is found to take. */       \
-    X(CAUSE_RATE_LIMIT, 5, "rate_limit") /* Its own. */                                            \
-    X(CAUSE_BLOCKED, 6, "blocked")       /* By a failed message, under an order. */                \
-    X(CAUSE_UNDECIDED, 7, "undecided")   /* The same, by an ambiguous one. */                      \
-    X(CAUSE_FAILING, 8, "failing")       /* Nothing has arrived since the last failure. */         \
-    X(CAUSE_REJECTED, 9, "rejected")     /* The target says "not this one". */                     \
-    X(CAUSE_RETRYING, 10, "retrying")    /* Others have arrived since. */                          \
-    X(CAUSE_SLOW, 11, "slow")            /* All requests are in flight. */                         \
-    X(CAUSE_ORDERED, 12, "ordered")      /* The order allows no more of them. */                   \
-    X(CAUSE_UNANSWERED, 13, "unanswered")                                                          \
-    X(CAUSE_QUEUED, 14, "queued") /* Late for none of these reasons. */                            \
+    X(CAUSE_ABSENT, 2, "absent") /* Nobody polls its pull:// target. */                            \
+    X(CAUSE_CIRCUIT_OPEN, 3, "circuit_open")                                                       \
+    X(CAUSE_RETRY_AFTER, 4, "retry_after")                                                         \
+    X(CAUSE_THROTTLED, 5, "throttled")   /* To the pace that the target is found to take. */       \
+    X(CAUSE_RATE_LIMIT, 6, "rate_limit") /* Its own. */                                            \
+    X(CAUSE_BLOCKED, 7, "blocked")       /* By a failed message, under an order. */                \
+    X(CAUSE_UNDECIDED, 8, "undecided")   /* The same, by an ambiguous one. */                      \
+    X(CAUSE_FAILING, 9, "failing")       /* Nothing has arrived since the last failure. */         \
+    X(CAUSE_REJECTED, 10, "rejected")    /* The target says "not this one". */                     \
+    X(CAUSE_RETRYING, 11, "retrying")    /* Others have arrived since. */                          \
+    X(CAUSE_SLOW, 12, "slow")            /* All requests are in flight. */                         \
+    X(CAUSE_ORDERED, 13, "ordered")      /* The order allows no more of them. */                   \
+    X(CAUSE_UNANSWERED, 14, "unanswered")                                                          \
+    X(CAUSE_QUEUED, 15, "queued") /* Late for none of these reasons. */                            \
     /* The last two hold no message back. */                                                       \
-    X(CAUSE_AMBIGUOUS, 15, "ambiguous")                                                            \
-    X(CAUSE_DEAD, 16, "dead")
+    X(CAUSE_AMBIGUOUS, 16, "ambiguous")                                                            \
+    X(CAUSE_DEAD, 17, "dead")
 enum cause { CAUSES(ENUM_VALUE) };
 const char *cause_text(enum cause cause);
 

@@ -33,6 +33,10 @@ static struct explained explained_of(const struct backend_result *result, uint32
         diagnose(&explanation->facts.publisher, activity, explanation->now_ms);
     if (diagnosis_holds(&diagnosis))
         explained.diagnosis = diagnosis;
+    if (diagnosis.cause == CAUSE_ABSENT) {
+        explained.reason = REASON_ABSENT;
+        explained.next_ms = 0;
+    }
     if (explained.reason == REASON_QUEUED &&
         (diagnosis.cause == CAUSE_THROTTLED || diagnosis.cause == CAUSE_RATE_LIMIT)) {
         explained.reason = REASON_RATE_LIMITED;
@@ -213,6 +217,9 @@ static void describe_reason(struct encoder *out, const struct explained *explain
         return;
     case REASON_PAUSED:
         describe_paused(out, explained);
+        return;
+    case REASON_ABSENT:
+        encoder_print(out, "It waits to be fetched, and uses no attempts meanwhile.");
         return;
     case REASON_SCHEDULED:
         describe_until(out, explained, "It is scheduled", " for ");

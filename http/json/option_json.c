@@ -176,7 +176,7 @@ static void read_target(struct body_fields *fields, const struct option_info *op
         options->target = text; /* The backend checks it. */
         return;
     }
-    const char *fault = target_read(text, fields->arena, &target);
+    const char *fault = target_read_or_pull(text, fields->arena, &target);
     if (fault == NULL) {
         options->target = target.url;
         options->basic_auth = target.credentials;

@@ -2,6 +2,7 @@
 
 #include "base/client_certificate.h"
 #include "http/json/publisher_secrets.h"
+#include "storage/model/pull.h"
 
 /* Returns the first option that is only for publishers of type http. */
 static const char *http_option(const struct publisher_options *options)
@@ -65,6 +66,18 @@ static const char *link_conflict(const struct publisher_options *options)
                                                   : NULL;
 }
 
+/* Returns the first option that is write-only, or is about a connection to the target. */
+static const char *pull_conflict(const struct publisher_options *options)
+{
+    return options->headers.length > 0              ? "headers"
+           : options->basic_auth.length > 0         ? "basic_auth"
+           : options->bearer_token.length > 0       ? "bearer_token"
+           : options->oauth_token_url.length > 0    ? "oauth_token_url"
+           : options->client_certificate.length > 0 ? "client_certificate"
+           : options->target_is_secret              ? "target_is_secret"
+                                                    : NULL;
+}
+
 const char *publisher_options_conflict(const struct publisher_options *options,
                                        const char **ret_text)
 {
@@ -82,6 +95,11 @@ const char *publisher_options_conflict(const struct publisher_options *options,
             "cannot be chosen for a publisher of type postoffice, which passes each message "
             "on whole, once and in order";
         return link_conflict(options);
+    }
+    if (target_is_pulled(options->target) && pull_conflict(options) != NULL) {
+        *ret_text = "cannot be combined with a pull:// target, whose receiver gets no credentials "
+                    "and sees its path";
+        return pull_conflict(options);
     }
     if (have_common_status(options->dead_statuses, options->success_statuses)) {
         *ret_text = "has a status that is in success_statuses, too";

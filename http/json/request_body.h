@@ -43,6 +43,10 @@ void request_body_selection(struct slice body, struct arena *arena, struct probl
 void request_body_replay(struct slice body, struct arena *arena, struct problem *problem,
                          struct backend_replay *ret_replay);
 
+/* Reads all but the token's name and topics. */
+void request_body_poll(struct slice body, struct arena *arena, struct problem *problem,
+                       struct pull_poll *ret_poll);
+
 /* Reads a new token. The backend makes its digest. */
 void request_body_token(struct slice body, struct arena *arena, struct problem *problem,
                         struct token *ret_token);

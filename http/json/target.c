@@ -5,6 +5,8 @@
 #include "base/endpoint.h"
 #include "base/hex.h"
 #include "base/slice_parse.h"
+#include "storage/model/model.h"
+#include "storage/model/pull.h"
 #include "storage/model/target_place.h"
 
 #include <assert.h>
@@ -12,6 +14,8 @@
 static_assert(BOUND_TARGET == 2048, "it is told in words below");
 
 static const char *const no_scheme = "it begins with neither http:// nor https://";
+static const char *const has_control = "it holds a line break or another control character";
+static const char *const too_long = "it is longer than 2048 bytes";
 
 /* ---- Trimming ---- */
 
@@ -123,13 +127,36 @@ const char *target_read(struct slice text, struct arena *arena, struct target *r
     const char *fault = endpoint_fault(odd ? slice_of(NULL, 0) : authority);
     encoder_bytes(&out, authority);
     if (fault == NULL && !escape(&out, rest))
-        fault = "it holds a line break or another control character";
+        fault = has_control;
     if (fault == NULL && out.length > BOUND_TARGET)
-        fault = "it is longer than 2048 bytes";
+        fault = too_long;
     if (fault == NULL) {
         target.url = arena_copy(arena, encoder_slice(&out));
         *ret = target;
     }
+    encoder_close(&out);
+    return fault;
+}
+
+const char *target_read_or_pull(struct slice text, struct arena *arena, struct target *ret)
+{
+    struct slice rest = trim(text);
+    struct encoder out = {0};
+    if (!slice_take_prefix(&rest, PULL_SCHEME))
+        return target_read(text, arena, ret);
+    struct slice name = slice_of(rest.data, endpoint_authority_length(rest));
+    if (!token_name_is_valid(name))
+        return "the name of a token is expected after " PULL_SCHEME;
+    rest = slice_after(rest, name.length);
+    encoder_print(&out, PULL_SCHEME "%.*s%s", (int)name.length, (const char *)name.data,
+                  rest.length > 0 && rest.data[0] == '/' ? "" : "/");
+    const char *fault = !escape(&out, rest)         ? has_control
+                        : out.length > BOUND_TARGET ? too_long
+                        : !pull_path_is_safe(pull_path(encoder_slice(&out)))
+                            ? "its path has a segment \"..\""
+                            : NULL;
+    if (fault == NULL)
+        *ret = (struct target){.url = arena_copy(arena, encoder_slice(&out))};
     encoder_close(&out);
     return fault;
 }

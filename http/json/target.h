@@ -24,6 +24,8 @@ struct target {
 /* Returns NULL, or the reason that follows "is invalid: ". The reason never quotes the text, which
  * may hold a password. */
 const char *target_read(struct slice text, struct arena *arena, struct target *ret);
+/* Does the same for the target of a publisher, which may also be pull://NAME/PATH. */
+const char *target_read_or_pull(struct slice text, struct arena *arena, struct target *ret);
 
 /* Returns the URL as it may be shown: with "***" for its password. */
 struct slice target_masked(struct slice url, struct arena *arena);

@@ -88,6 +88,8 @@ void stats_get(struct request *request);
 void link_take(struct request *request);
 void link_list(struct request *request);
 void link_forget(struct request *request);
+/* pull_resource.c */
+void pull_poll(struct request *request);
 /* metrics.c */
 void metrics_get(struct request *request);
 /* openapi_resource.c */

@@ -11,6 +11,7 @@ const struct route http_routes[] = {
     {"POST", "/api/messages", message_publish, "", ROUTE_JSON, true, RIGHT_PUBLISH, SCOPE_HANDLER},
     /* inbox_door.h admits its callers. */
     {"POST", "/in/{topic}", inbox_post, "token", ROUTE_INBOX, true, RIGHT_NONE, SCOPE_HANDLER},
+    {"POST", "/api/pull", pull_poll, "", ROUTE_JSON | ROUTE_FAR, true, RIGHT_PULL, SCOPE_HANDLER},
     {"GET", "/api/messages", message_list,
      "topic,publisher,state+,class,status,key,order,limit,cursor,consistency,"
      "received_from,received_to,processed_from,processed_to,q,attr.*,field.*,"

@@ -3,6 +3,7 @@
 #include "base/bounds.h"
 #include "base/slice_parse.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/pull.h"
 
 #include <assert.h>
 
@@ -86,7 +87,8 @@ const char *limited_publisher_creation(enum role limited, enum publisher_type ty
     return limited_publisher_use(limited, 1u << type);
 }
 
-const char *limited_publisher_change(enum role limited, const struct publisher_options *old,
+const char *limited_publisher_change(enum role limited, struct slice name,
+                                     const struct publisher_options *old,
                                      const struct publisher_options *new)
 {
     static_assert(CUSTOMER_IN_FLIGHT == 16, "as the text says");
@@ -96,6 +98,10 @@ const char *limited_publisher_change(enum role limited, const struct publisher_o
     if (limited != 0 && new->type == PUBLISHER_PUBSUB && old != NULL &&
         !slice_equal(old->target, new->target))
         return "The node's own credentials would be used for another target" NEEDS_UNLIMITED;
+    if (limited != 0 && target_is_pulled(new->target) &&
+        !slice_equal(pull_name(new->target), name) &&
+        (old == NULL || !slice_equal(old->target, new->target)))
+        return "The target names another token" NEEDS_UNLIMITED;
     return NULL;
 }
 

@@ -5,12 +5,13 @@
  * says why the caller is refused (static), or returns NULL. The leader checks changes before it
  * proposes them, so apply does not depend on these rules.
  *
- * Three mechanisms elsewhere carry them out:
+ * Four mechanisms elsewhere carry them out:
  *
  *     http/server/identity.h        the roles of each route, and its topic: naming another topic
  *                                   gets 403, and an id of another topic 404
  *     `reach` in storage/query      lists leave out other topics, and earlier ones of the same name
  *     src/targets/address_policy.h  the addresses that a customer's URL may lead to
+ *     src/delivery/pull_queue.h     a poll gets only requests that name its token, in its topics
  *
  * No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_LIMITED_H
@@ -49,7 +50,9 @@ bool limited_owns_limits(enum role limited, uint32_t level, uint64_t default_byt
 const char *limited_publisher_creation(enum role limited, enum publisher_type type);
 /* For anything but reading. `types` has the bit 1 << type for each publisher concerned. */
 const char *limited_publisher_use(enum role limited, uint32_t types);
-const char *limited_publisher_change(enum role limited, const struct publisher_options *old,
+/* `name` is the token's. */
+const char *limited_publisher_change(enum role limited, struct slice name,
+                                     const struct publisher_options *old,
                                      const struct publisher_options *new);
 /* Returns how many publishers the topic may have; 0: any number. */
 uint32_t limited_publishers_max(enum role limited, const struct topic_options *topic);

@@ -68,6 +68,7 @@ static void write_header(struct request *request, int status, const char *type)
     struct exchange *exchange = client->exchange;
     exchange->status = status;
     exchange->closes = request->closes;
+    exchange->is_far = route_is_far(request->route);
     if (!status_is_bodiless(status))
         exchange_header(exchange, "content-type", slice_text(type));
     exchange_header(exchange, "x-request-id", request->id);

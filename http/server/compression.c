@@ -28,8 +28,9 @@ static bool has_header(const struct request *request, const char *name)
 static bool can_be_compressed(const struct request *request, const char *type)
 {
     return request->answer.length >= LEAST_BYTES && type != NULL &&
-           (request->head || slice_is(request->method, "GET")) && !has_header(request, "vary") &&
-           strncmp(type, "font/", 5) != 0 && request->header_count + 2 <= REQUEST_HEADERS_MAX;
+           (request->head || slice_is(request->method, "GET") || route_is_far(request->route)) &&
+           !has_header(request, "vary") && strncmp(type, "font/", 5) != 0 &&
+           request->header_count + 2 <= REQUEST_HEADERS_MAX;
 }
 
 static bool is_accepted(const struct request *request)

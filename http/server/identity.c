@@ -28,6 +28,7 @@ static const struct {
     [RIGHT_CANCEL] =
         {BIT(OPERATE) | BIT(ADMIN),
          "This needs a token of role operate or admin, or of role publish with may_cancel."},
+    [RIGHT_PULL] = {~0u, NULL},
     [RIGHT_NONE] = {~0u, NULL},
 };
 

@@ -21,6 +21,7 @@ enum route_right {
     RIGHT_WATCH, /* Like RIGHT_READ, and for the role subscribe. */
     RIGHT_PUBLISH,
     RIGHT_CANCEL, /* Like RIGHT_OPERATE, and for the role publish with may_cancel. */
+    RIGHT_PULL,   /* Any role has it: a target names the token. */
     RIGHT_NONE,   /* The route is open to everybody. */
 };
 
@@ -41,6 +42,8 @@ enum route_trait {
     ROUTE_PROBE = 1 << 1, /* It is answered even when all connections are taken, and to OPTIONS. */
     ROUTE_VIEW = 1 << 2,  /* A view of the web admin, which also answers OPTIONS. */
     ROUTE_INBOX = 1 << 3, /* inbox_door.h admits its requests. */
+    ROUTE_FAR =
+        1 << 4, /* Its answers may cross thin lines: they are compressed, and get more time. */
 };
 
 #define ROUTE_OF_PAGE "*"
@@ -59,6 +62,11 @@ struct route {
 };
 
 bool route_is_page(const struct route *route);
+/* NULL is fine. */
+static inline bool route_is_far(const struct route *route)
+{
+    return route != NULL && (route->traits & ROUTE_FAR) != 0;
+}
 
 enum router_verdict { ROUTER_FOUND, ROUTER_METHOD, ROUTER_NONE };
 

@@ -50,6 +50,7 @@ struct service *service_new(const struct service_parts *parts)
     service->parts = *parts;
     service->started_ms = clock_wall_ms();
     TAILQ_INIT(&service->edits);
+    pull_target_attach_api(parts->pull, service_on_polled, service);
     return service;
 }
 
@@ -102,6 +103,8 @@ struct backend service_backend(struct service *service)
         .link_find = service_link_find,
         .links = service_links,
         .link_forget = service_link_forget,
+        .pull = service_pull,
+        .pull_write = service_pull_write,
         .topic_create = service_topic_create,
         .topic_list = service_topic_list,
         .topic_get = service_topic_get,

@@ -44,6 +44,7 @@ struct service_parts {
     struct index *index;
     struct writer *writer;
     struct dispatcher *dispatcher;
+    struct pull_target *pull;
     struct leadership *leadership;
     struct cluster *cluster;
     struct gateway *gateway;

@@ -326,8 +326,8 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
         refuse(edit, ERR_INVALID, field, detail);
         return false;
     }
-    if (is_forbidden(edit,
-                     limited_publisher_change(edit->author.limited, &publisher->options, options)))
+    if (is_forbidden(edit, limited_publisher_change(edit->author.limited, edit->author.who,
+                                                    &publisher->options, options)))
         return false;
     limited_mark_publisher(edit->author.limited, service_next_level(service), &publisher->options,
                            options);

@@ -171,6 +171,12 @@ const struct link_mark *service_link_find(void *context, struct slice topic,
 uint32_t service_links(void *context, struct arena *arena, const struct link_view **ret_links);
 void service_link_forget(void *context, uint64_t ticket, struct slice topic, struct slice site);
 
+/* service_pull.c */
+void service_pull(void *context, uint64_t ticket, const struct pull_poll *poll);
+void service_on_polled(void *context, struct pull_answer *answer);
+void service_pull_write(void *context, const struct backend_polled *polled,
+                        struct json_writer *json);
+
 /* service_topic.c */
 /* Returns the feature level that the next command will meet: the first topic of a new cluster can
  * follow the raise in the log before that is applied. */

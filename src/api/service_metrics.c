@@ -2,8 +2,10 @@
 #include "service_internal.h"
 
 #include "base/bounds.h"
+#include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "http/json/diagnosis.h"
 #include "storage/apply/restore.h"
 
 #include <stdlib.h>
@@ -23,6 +25,9 @@ static void fill_metrics(struct service *service, struct backend_metrics *ret_me
         .publish_refused = service->refused,
         .backlog_messages = writer->backlog,
         .deliveries_in_flight = delivery.sends_in_flight,
+        .polls = pull_queue_count_polls(pull_target_queue(service->parts.pull)),
+        .absent_publishers = pull_queue_count_absent(pull_target_queue(service->parts.pull),
+                                                     DIAGNOSIS_ABSENT_MS, clock_ms()),
         .attempts_succeeded = delivery.succeeded,
         .attempts_failed = delivery.failed,
         .deliveries_delivered = delivery.succeeded,

@@ -120,6 +120,10 @@ const char *service_publisher_too_new(const struct service *service,
         *ret_text = FEATURE_LEVEL_NEEDED("A link", 5, "0.4.0");
         return "type";
     }
+    if (target_is_pulled(options->target) && level < FEATURE_LEVEL_PULL) {
+        *ret_text = FEATURE_LEVEL_NEEDED("A pull:// target", 6, "0.5.0");
+        return "target";
+    }
     *ret_text = service_filter_too_new(service, options->filter);
     if (*ret_text != NULL)
         return "filter";
@@ -169,8 +173,9 @@ static void create(struct service *service, uint64_t ticket,
                                                  &request->options, 0) != NULL) {
         rc = ERR_EXISTS;
         field = "target";
-    } else if (rc == 0 && (detail = limited_publisher_change(service->author.limited, NULL,
-                                                             &request->options)) != NULL) {
+    } else if (rc == 0 &&
+               (detail = limited_publisher_change(service->author.limited, service->author.who,
+                                                  NULL, &request->options)) != NULL) {
         rc = ERR_FORBIDDEN;
     } else if (rc == 0 && !has_room(service, topic)) {
         detail = "The topic has as many publishers as it may (max_publishers): delete one first.";

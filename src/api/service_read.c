@@ -45,6 +45,7 @@ struct publisher_activity service_activity(struct service *service, uint32_t pub
     activity.next_attempt_ms = statistics.next_attempt_ms;
     activity.limited_until_ms = statistics.limited_until_ms;
     activity.paced_per_second = statistics.paced_per_second;
+    activity.absent_ms = pull_target_absent_ms(service->parts.pull, publisher_id);
     struct flow_rates rates =
         event_source_rates(service->parts.events, (struct flow_id){.publisher_id = publisher_id});
     activity.published_per_second = rates.published_per_second;

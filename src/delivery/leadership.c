@@ -251,6 +251,12 @@ enum failure_event leadership_report(struct leadership *leadership,
     return scheduler_report(leadership->scheduler, result, now_ms);
 }
 
+bool leadership_wake(struct leadership *leadership, uint32_t publisher_id, uint64_t now_ms)
+{
+    return leadership->scheduler != NULL &&
+           scheduler_wake(leadership->scheduler, publisher_id, now_ms);
+}
+
 void leadership_run(struct leadership *leadership, uint64_t now_ms)
 {
     leadership->restrictions.sequences =

@@ -342,6 +342,13 @@ void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max)
     pipeline->requests_max = requests_max;
 }
 
+void pipeline_demand(struct pipeline *pipeline, struct demand demand)
+{
+    if (demand.visit != pipeline->demand.visit) /* The site may have been restored. */
+        pipeline->link.sent_ms = 0;
+    pipeline->demand = demand;
+}
+
 /* ---- Sending ---- */
 
 enum {
@@ -355,7 +362,7 @@ enum {
 static bool is_held(const struct pipeline *pipeline, uint64_t now_ms)
 {
     return pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining ||
-           pipeline->throttle.until_ms > now_ms;
+           pipeline->throttle.until_ms > now_ms || pipeline->demand.is_absent;
 }
 
 bool pipeline_has_ready(const struct pipeline *pipeline)
@@ -469,7 +476,8 @@ bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
         return false;
     uint64_t began_ms = slot->dispatched_ms;
     bool at_once = now_ms <= began_ms + AT_ONCE_MS;
-    return now_ms <= began_ms + REQUEST_MS_MAX &&
+    /* One that is pulled is signed only now. */
+    return (now_ms <= began_ms + REQUEST_MS_MAX || target_is_pulled(pipeline->options.target)) &&
            bucket_take(&pipeline->wire, at_once ? began_ms : now_ms);
 }
 
@@ -508,6 +516,14 @@ static bool has_waiting(const struct pipeline *pipeline, uint64_t now_ms)
     return pipeline->slots.by_state[SLOT_READY] > 0 || retries->due.count > 0 ||
            (retries->first_due_ms != 0 && retries->first_due_ms <= now_ms) ||
            pipeline->feed.next <= pipeline->feed.last_position;
+}
+
+bool pipeline_may_send_soon(const struct pipeline *pipeline, uint64_t now_ms)
+{
+    const uint32_t *by_state = pipeline->slots.by_state;
+    return has_waiting(pipeline, now_ms) || by_state[SLOT_LOADING] + by_state[SLOT_PROPOSED] > 0 ||
+           pipeline->order.parked > 0 || pending_in_flight(&pipeline->retries.read) ||
+           pipeline->retries.replan.from_ms != 0 || pipeline->order.waits > 0;
 }
 
 static void add_limits(const struct pipeline *pipeline, uint64_t now_ms,

@@ -145,6 +145,8 @@ void pipeline_restrict(struct pipeline *pipeline, const struct restrictions *res
 /* Allows at most so many requests in flight, and opens no more messages than they take; UINT32_MAX:
  * the whole window. */
 void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max);
+/* Holds the publisher while the receiver of its pull:// target is absent. */
+void pipeline_demand(struct pipeline *pipeline, struct demand demand);
 
 uint32_t pipeline_id(const struct pipeline *pipeline);
 const struct publisher_options *pipeline_options(const struct pipeline *pipeline);
@@ -235,6 +237,8 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
 bool pipeline_is_drained(const struct pipeline *pipeline);
 /* Returns whether the circuit is open: it sends only probes. */
 bool pipeline_in_outage(const struct pipeline *pipeline);
+/* Returns whether a demand might be met after a read and a commit. */
+bool pipeline_may_send_soon(const struct pipeline *pipeline, uint64_t now_ms);
 /* Returns whether it has read all published messages. */
 bool pipeline_waits_for_messages(const struct pipeline *pipeline);
 

@@ -45,6 +45,7 @@
 #include "pipeline.h"
 #include "prefetch_queue.h"
 #include "slots.h"
+#include "storage/model/pull.h"
 
 enum {
     GRANTS_MAX = 2,          /* In flight at once. */
@@ -131,7 +132,8 @@ struct pipeline {
         PIPELINE_GONE, /* The target answered 410: a pause is proposed. */
         PIPELINE_PAUSED,
     } run;
-    uint32_t requests_max;     /* pipeline_limit() */
+    uint32_t requests_max; /* pipeline_limit() */
+    struct demand demand;
     uint64_t backoff_until_ms; /* No reads or grants before, after an error. */
 
     struct feed feed;

@@ -28,7 +28,8 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     const uint32_t *by_state = pipeline->slots.by_state;
     uint32_t most = pipeline_window_now(pipeline, now_ms);
     /* One more stands ready, so that no worker of the target waits for a commit. */
-    if (most == pipeline->controller.window.size && most < pipeline_window(pipeline))
+    if (most == pipeline->controller.window.size && most < pipeline_window(pipeline) &&
+        (most < pipeline->requests_max || !target_is_pulled(pipeline->options.target)))
         most++;
     uint32_t used = pipeline->slots.window;
     uint32_t left = used < most ? most - used : 0;
@@ -300,12 +301,12 @@ static void wake_at(struct pipeline_effects *effects, uint64_t at_ms, uint64_t n
         effects->wake_ms = at_ms;
 }
 
-/* `until_ms`: 0 if it is paused or drains. */
-static void hold(struct pipeline *pipeline, uint64_t until_ms, uint64_t now_ms,
+/* `stopped`: it is paused or drains. `until_ms`: 0 if no time will end it. */
+static void hold(struct pipeline *pipeline, bool stopped, uint64_t until_ms, uint64_t now_ms,
                  struct pipeline_effects *effects)
 {
     withdraw_unsent(pipeline, effects);
-    uint64_t sweep_ms = until_ms == 0 ? UINT64_MAX : expiry_sweep(pipeline, now_ms, effects);
+    uint64_t sweep_ms = stopped ? UINT64_MAX : expiry_sweep(pipeline, now_ms, effects);
     if (sweep_ms != 0)
         drop_messages(pipeline, now_ms);
     pipeline->expiry.sweep_ms = sweep_ms == UINT64_MAX ? 0 : sweep_ms;
@@ -368,9 +369,10 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
     pipeline_settle_unsent(pipeline, now_ms);
     pipeline->feed.grant_waits = grant_waits(pipeline);
     bool stopped = pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining;
-    uint64_t check_ms = outage_plan(pipeline, stopped, now_ms);
+    bool is_unwanted = stopped || pipeline->demand.is_absent;
+    uint64_t check_ms = outage_plan(pipeline, is_unwanted, now_ms);
     uint64_t until_ms = held_until_ms(pipeline, now_ms);
-    bool held = stopped || until_ms > 0;
+    bool held = is_unwanted || until_ms > 0;
     bool has_sequences = controller_sends_batches(&pipeline->options);
     if (held || has_sequences)
         pipeline_settle_repeats(pipeline, held, now_ms);
@@ -379,14 +381,14 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
         withdraw(pipeline, SLOT_READY, false, effects);
     log_target(pipeline, effects);
     if (held) {
-        hold(pipeline, stopped ? 0 : until_ms, now_ms, effects);
+        hold(pipeline, stopped, is_unwanted ? 0 : until_ms, now_ms, effects);
         wake_at(effects, check_ms, now_ms);
     } else if (now_ms < pipeline->backoff_until_ms) {
         effects->wake_ms = pipeline->backoff_until_ms;
     } else if (!pipeline_reload(pipeline, effects)) {
         open_messages(pipeline, now_ms, effects);
     }
-    wake_at(effects, link_step(pipeline, stopped, now_ms, effects), now_ms);
+    wake_at(effects, link_step(pipeline, is_unwanted, now_ms, effects), now_ms);
 }
 
 /* Drops early messages that were not granted: they are read again once they are published. */

@@ -22,6 +22,10 @@ struct delivery_port {
     void (*propose_joined)(void *context, struct slice command);
     /* Must see everything applied so far, unless the read is `committed`. */
     void (*read)(void *context, const struct delivery_read *read);
+    /* Is asked before each step of a publisher whose target is pull://, or was so at the last one.
+     * Borrows the topic until cancel(). A change is reported as leadership_wake(). */
+    struct demand (*demand)(void *context, uint32_t publisher_id,
+                            const struct publisher_options *options, struct slice topic);
     void (*send)(void *context, const struct delivery_send *send);
     /* Takes back those requests of a publisher, or of all if it is 0, that have not gone out. They
      * are reported before this returns. */

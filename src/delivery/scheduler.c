@@ -3,6 +3,7 @@
 #include "base/bounds.h"
 #include "base/memory.h"
 #include "storage/model/attempt.h"
+#include "storage/model/pull.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -314,13 +315,42 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
+/* Returns the limit that caution sets. Demand takes its place, since a poll needs no connection. */
+static uint32_t limit_requests(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                               uint64_t now_ms)
+{
+    struct pipeline *pipeline = publisher->pipeline;
+    const struct publisher_options *options = pipeline_options(pipeline);
+    struct demand demand = {0};
+    bool was_pulled = publisher->is_pulled;
+    publisher->is_pulled = target_is_pulled(options->target);
+    if (was_pulled || publisher->is_pulled) {
+        demand = scheduler->port.demand(scheduler->port.context, pipeline_id(pipeline), options,
+                                        publisher->topic->name);
+        pipeline_demand(pipeline, demand);
+    }
+    uint32_t most =
+        publisher->is_pulled ? UINT32_MAX : scheduler_requests_max(scheduler, publisher, now_ms);
+    pipeline_limit(pipeline, publisher->is_pulled ? publisher->sends + demand.more : most);
+    return most;
+}
+
+bool scheduler_wake(struct scheduler *scheduler, uint32_t publisher_id, uint64_t now_ms)
+{
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
+    if (publisher == NULL)
+        return false;
+    scheduler_queue_step(scheduler, publisher);
+    pipeline_published(publisher->pipeline, publisher->topic->last_position);
+    return !publisher->paused && pipeline_may_send_soon(publisher->pipeline, now_ms);
+}
+
 static void step(struct scheduler *scheduler, struct delivery_publisher *publisher, uint64_t now_ms)
 {
     struct pipeline *pipeline = publisher->pipeline;
     struct pipeline_effects effects;
     bool again;
-    uint32_t most = scheduler_requests_max(scheduler, publisher, now_ms);
-    pipeline_limit(pipeline, most);
+    uint32_t most = limit_requests(scheduler, publisher, now_ms);
     pipeline_published(pipeline, publisher->topic->last_position);
     do {
         pipeline_step(pipeline, now_ms, &effects);

@@ -90,6 +90,10 @@ bool scheduler_admit(struct scheduler *scheduler, uint32_t publisher_id, uint64_
 enum failure_event scheduler_report(struct scheduler *scheduler, const struct target_result *result,
                                     uint64_t now_ms);
 
+/* The demand of a pull:// target has changed. Returns whether the publisher may have messages for
+ * it. */
+bool scheduler_wake(struct scheduler *scheduler, uint32_t publisher_id, uint64_t now_ms);
+
 /* Lets pipelines act. Call it after events. */
 void scheduler_run(struct scheduler *scheduler, uint64_t now_ms);
 /* Applies changed restrictions. */

@@ -50,6 +50,7 @@ struct delivery_publisher {
     struct timer timer;
     struct failure_log failure_log;
     bool paused;
+    bool is_pulled;       /* Its target was pull:// at its last step. */
     bool reads;           /* Neither paused nor in an outage: needs new messages. */
     bool responsive;      /* The target answered the last request. */
     bool woken;           /* A request is kept for it until its next turn. */

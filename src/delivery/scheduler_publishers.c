@@ -95,7 +95,7 @@ void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_
     timer_heap_set(&scheduler->timers, &publisher->timer, 0);
     LIST_REMOVE(publisher, link);
     table_set(&scheduler->publishers, publisher_id, NULL);
-    if (publisher->sends > 0)
+    if (publisher->sends > 0 || publisher->is_pulled)
         scheduler->port.cancel(scheduler->port.context, publisher_id);
     scheduler_count_requests(scheduler, publisher, 0, false);
     publisher_free(publisher);

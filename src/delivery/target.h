@@ -44,6 +44,13 @@ static inline uint32_t delivery_timeout_ms(const struct delivery_send *send)
     return (send->check && seconds > CHECK_SECONDS ? CHECK_SECONDS : seconds) * 1000u;
 }
 
+/* What the receiver of a pull:// target asks for (pull_queue.h). */
+struct demand {
+    uint32_t more; /* Requests, beyond those that the target has got already. */
+    bool is_absent;
+    uint32_t visit; /* It changes when another process begins to fetch. */
+};
+
 enum target_end {
     TARGET_ATTEMPTED, /* The attempt says how it went. */
     TARGET_STALE,     /* Likewise, but the target is not to blame: it has closed a

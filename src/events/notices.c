@@ -14,6 +14,7 @@
 enum {
     KEPT_MS = 10 * 60 * 1000,
     REPEAT_MS = 10 * 60 * 1000, /* What goes on happening gets one notice in this time. */
+    ABSENT_MS = 5 * 60 * 1000,
     HOUR_MS = 60 * 60 * 1000,
     DAY_MS = 24 * HOUR_MS,
     EXPIRES_SOON_MS = 7 * DAY_MS,
@@ -417,9 +418,19 @@ bool notices_backlog(struct notices *notices, const struct publisher_view *view,
                      const struct publisher_activity *activity, uint64_t now_ms)
 {
     uint64_t oldest_ms = view->counts.oldest_undelivered_ms;
-    if (oldest_ms == 0 || oldest_ms + HOUR_MS > now_ms)
+    if (oldest_ms == 0 || oldest_ms + ABSENT_MS > now_ms)
         return false;
     struct diagnosis diagnosis = diagnose(view, activity, now_ms);
+    if (diagnosis.cause == CAUSE_ABSENT && activity->absent_ms + ABSENT_MS <= now_ms)
+        report(notices, &(struct event){.type = "receiver.absent",
+                                        .text = "has messages that nobody fetches",
+                                        .at_ms = now_ms,
+                                        .occurrence = activity->absent_ms,
+                                        .publisher_id = view->publisher.id,
+                                        .diagnosis = &diagnosis,
+                                        .oldest_ms = oldest_ms});
+    if (oldest_ms + HOUR_MS > now_ms)
+        return true;
     /* A replay makes old messages wait, too, but usually not for long. */
     if (diagnosis.done_ms != 0 && diagnosis.done_ms < now_ms + REPEAT_MS)
         return true;

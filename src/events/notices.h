@@ -36,7 +36,7 @@ void notices_apply(struct notices *notices, const struct applied *applied);
 /* Takes the cluster's status. Call it once a second, with wall-clock time. */
 void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms);
 
-/* Takes a publisher that the leader has read. Returns whether its backlog is old. */
+/* Takes a publisher that the leader has read. Returns whether its backlog is old enough for a notice. */
 bool notices_backlog(struct notices *notices, const struct publisher_view *view,
                      const struct publisher_activity *activity, uint64_t now_ms);
 

@@ -166,14 +166,29 @@ static void port_send(void *context, const struct delivery_send *send)
 
 static void port_recall(void *context, uint32_t publisher_id)
 {
-    struct delivery_target *target = ((struct dispatcher *)context)->parts.target;
-    target->recall(target, publisher_id);
+    const struct dispatcher_parts *parts = &((struct dispatcher *)context)->parts;
+    pull_target_recall(parts->pull, publisher_id);
+    parts->target->recall(parts->target, publisher_id);
 }
 
 static void port_cancel(void *context, uint32_t publisher_id)
 {
-    struct delivery_target *target = ((struct dispatcher *)context)->parts.target;
-    target->cancel(target, publisher_id);
+    const struct dispatcher_parts *parts = &((struct dispatcher *)context)->parts;
+    pull_target_cancel(parts->pull, publisher_id);
+    parts->target->cancel(parts->target, publisher_id);
+}
+
+static struct demand port_demand(void *context, uint32_t publisher_id,
+                                 const struct publisher_options *options, struct slice topic)
+{
+    struct dispatcher *dispatcher = context;
+    return pull_target_demand(dispatcher->parts.pull, publisher_id, options, topic);
+}
+
+static bool on_demand(void *context, uint32_t publisher_id)
+{
+    struct dispatcher *dispatcher = context;
+    return leadership_wake(dispatcher->leadership, publisher_id, clock_wall_ms());
 }
 
 static void test_answered(struct dispatcher *dispatcher, uint32_t publisher_id, uint64_t slot,
@@ -324,6 +339,7 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts)
         .propose = port_propose,
         .propose_joined = port_propose_joined,
         .read = port_read,
+        .demand = port_demand,
         .send = port_send,
         .recall = port_recall,
         .cancel = port_cancel,
@@ -341,6 +357,7 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts)
     dispatcher->leadership = leadership_new(&port, &options, parts->catalog);
     parts->target->port =
         (struct target_port){.context = dispatcher, .allows = target_allows, .report = on_result};
+    pull_target_attach_delivery(parts->pull, on_demand, dispatcher);
     return dispatcher;
 }
 
@@ -371,5 +388,6 @@ void dispatcher_close(struct dispatcher *dispatcher, void (*closed)(void *contex
     dispatcher->closed = closed;
     dispatcher->closed_context = context;
     struct delivery_target *target = dispatcher->parts.target;
+    pull_target_close(dispatcher->parts.pull);
     target->close(target, on_target_closed, dispatcher);
 }

@@ -7,6 +7,7 @@
 #include "src/delivery/leadership.h"
 #include "src/replication/proposer.h"
 #include "src/replication/reads.h"
+#include "src/targets/pull_target.h"
 
 struct dispatcher;
 
@@ -19,6 +20,7 @@ struct dispatcher_parts {
     uint32_t node_id;
     uint32_t sends_max;             /* Requests in flight over all publishers. */
     struct delivery_target *target; /* Closed by dispatcher_close(). */
+    struct pull_target *pull;       /* The same. `target` passes requests on to it. */
 };
 
 struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts);

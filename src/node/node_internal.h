@@ -78,6 +78,7 @@ struct node {
     struct ca_store *ca_store;
     struct socket_share target_sockets;
     struct dispatcher *dispatcher;
+    struct pull_target *pull;      /* The dispatcher owns it. */
     struct leadership *leadership; /* Owned by the dispatcher. */
     struct maintenance *maintenance;
     struct recovery *recovery;

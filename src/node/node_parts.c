@@ -306,6 +306,8 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
     socket_share_init(&node->target_sockets, descriptors_share(settings->http_threads, UINT32_MAX));
     node->resolver = resolver_new(&node->loop);
     node->ca_store = ca_store_new(settings->target_ca);
+    node->pull = pull_target_new(&node->loop,
+                                 descriptors_share(settings->http_threads, 2 * BOUND_POLLS) / 2);
     const struct http_target_parts target = {
         .loop = &node->loop,
         .requests_max = sends_max,
@@ -314,6 +316,7 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
         .ca_store = node->ca_store,
         .resolver = node->resolver,
         .proxy = &node->target_proxy,
+        .pull = node->pull,
     };
     const struct pubsub_target_parts pubsub = {
         .loop = &node->loop,
@@ -335,6 +338,7 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
         .sends_max = sends_max,
         .target = target_kinds_new(http_target_new(&target), pubsub_target_new(&pubsub),
                                    link_target_new(&target)),
+        .pull = node->pull,
     };
     node->dispatcher = dispatcher_new(&delivery);
     node->leadership = dispatcher_leadership(node->dispatcher);
@@ -430,6 +434,7 @@ void node_make_service(struct node *node)
         .index = node->index,
         .writer = node->writer,
         .dispatcher = node->dispatcher,
+        .pull = node->pull,
         .leadership = node->leadership,
         .cluster = node->cluster,
         .gateway = node->gateway,

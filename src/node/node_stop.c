@@ -153,6 +153,7 @@ static void on_lingered(uv_timer_t *timer)
 {
     struct node *node = timer->data;
     uv_close((uv_handle_t *)timer, NULL);
+    pull_target_stop(node->pull);
     http_server_close(node->http, HTTP_GRACE_MS, on_http_closed, node);
 }
 

@@ -593,8 +593,9 @@ static void warn_of_unknown(const char *name, const char *similar)
 void settings_warn(void)
 {
     /* Variables of the client subcommands and of tests, and the secret. */
-    static const char *const others[] = {"POSTOFFICE_URL", "POSTOFFICE_TOKEN", "POSTOFFICE_CA_FILE",
-                                         "POSTOFFICE_CLUSTER_SECRET", segment_variable};
+    static const char *const others[] = {
+        "POSTOFFICE_URL",          "POSTOFFICE_TOKEN",          "POSTOFFICE_CA_FILE",
+        "POSTOFFICE_BEARER_TOKEN", "POSTOFFICE_CLUSTER_SECRET", segment_variable};
     enum { OTHERS = sizeof others / sizeof others[0] };
     const char *known[SETTINGS + OTHERS + 1] = {0};
     char own[SETTINGS][64];

@@ -372,6 +372,10 @@ static void http_target_send(struct delivery_target *target, const struct delive
                              const char *public_id)
 {
     struct http_target *http = container_of(target, struct http_target, target);
+    if (target_is_pulled(send->options->target)) {
+        pull_target_send(http->parts.pull, &target->port, send, public_id);
+        return;
+    }
     struct request *request = request_take(http);
     request->shared = shared_message_ref(send->shared);
     request->publisher_id = send->publisher_id;

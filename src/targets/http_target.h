@@ -1,11 +1,13 @@
 /* http_target.h - a target that gets each message by HTTP POST: makes the request (outgoing.h),
  * resolves the name in its URL (resolver.h), sends it (http_exchange.h) and reports the result.
+ * Requests to pull:// go to pull_target.h instead, where the user recalls and cancels them.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_HTTP_TARGET_H
 #define POSTOFFICE_TARGETS_HTTP_TARGET_H
 
 #include "address_policy.h"
 #include "ca_store.h"
+#include "pull_target.h"
 #include "resolver.h"
 #include "socket_share.h"
 #include "src/delivery/target.h"
@@ -20,6 +22,7 @@ struct http_target_parts {
     struct ca_store *ca_store;
     struct resolver *resolver;
     const struct target_proxy *proxy; /* NULL: none. May change. */
+    struct pull_target *pull;
 };
 
 struct delivery_target *http_target_new(const struct http_target_parts *parts);

@@ -10,6 +10,7 @@
 #include "http/wire/head.h"
 #include "storage/model/command.h"
 #include "storage/model/original.h"
+#include "storage/model/pull.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -436,29 +437,38 @@ static struct slice masked(struct slice name, const char *value, struct encoder 
     return encoder_slice(scratch);
 }
 
-/* The HTTP client adds `host`, `accept` and `content-length` to our lines. */
+void outgoing_split_line(const char *line, struct slice *ret_name, struct slice *ret_value)
+{
+    *ret_name = slice_of(line, strcspn(line, ":;"));
+    *ret_value = slice_text(line[ret_name->length] == ':' ? line + ret_name->length + 2 : "");
+}
+
+/* The HTTP client adds `host`, `accept` and `content-length` to our lines, unless they are pulled. */
 void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, size_t bytes_max,
                              struct encoder *out)
 {
     const char *text = (const char *)outgoing->headers.data;
     struct encoder scratch = {0};
+    bool is_pulled = target_is_pulled(url);
     bool has_accept = false;
-    add_pair(out, bytes_max, slice_text("host"), host_of(url));
+    if (!is_pulled)
+        add_pair(out, bytes_max, slice_text("host"), host_of(url));
     for (uint32_t i = 0; i < outgoing->header_count; i++) {
-        struct slice name = slice_of(text, strcspn(text, ":;"));
-        const char *value = text[name.length] == ':' ? text + name.length + 2 : "";
+        struct slice name, value;
+        outgoing_split_line(text, &name, &value);
         add_pair(out, bytes_max, name,
-                 i < outgoing->public_count ? slice_text(value) : masked(name, value, &scratch));
+                 i < outgoing->public_count ? value
+                                            : masked(name, (const char *)value.data, &scratch));
         has_accept |= name.length == 6 && strncasecmp(text, "accept", 6) == 0;
         text += strlen(text) + 1;
     }
-    if (!has_accept)
+    if (!has_accept && !is_pulled)
         add_pair(out, bytes_max, slice_text("accept"), slice_text("*/*"));
     if (outgoing->has_oauth)
         add_pair(out, bytes_max, slice_text("authorization"), slice_text("Bearer " SECRET_MASK));
     scratch.length = 0;
     encoder_decimal(&scratch, outgoing->body.length);
-    if (!outgoing->is_link)
+    if (!outgoing->is_link && !is_pulled)
         add_pair(out, bytes_max, slice_text("content-length"), encoder_slice(&scratch));
     encoder_close(&scratch);
 }

@@ -49,6 +49,8 @@ void outgoing_make(struct outgoing *outgoing, const struct delivery_send *send,
 /* Builds the body alone. */
 struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send *send,
                            const char *public_id);
+/* Splits one of the lines in `headers`. */
+void outgoing_split_line(const char *line, struct slice *ret_name, struct slice *ret_value);
 /* Appends the headers as the target gets them, with secrets masked, as a text list of names and
  * values. Leaves out those that would make `out` longer than bytes_max. */
 void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, size_t bytes_max,

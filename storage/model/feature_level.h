@@ -32,7 +32,8 @@
  *                     their counts between members; publishers that are marked as a customer's;
  *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
- *                     that hold for a retry at all publishers; replays beyond a publisher's cursor
+ *                     that hold for a retry at all publishers; replays beyond a publisher's cursor;
+ *                     pull:// targets
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -89,6 +90,7 @@ enum {
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,
     FEATURE_LEVEL_REPLAY_AHEAD = 6,
+    FEATURE_LEVEL_PULL = 6,
     FEATURE_LEVEL_KNOWN = 6, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

@@ -159,6 +159,7 @@ struct replay_page {
     X(REASON_BACKING_OFF, "backing_off")                                                           \
     X(REASON_CIRCUIT_OPEN, "circuit_open")                                                         \
     X(REASON_PAUSED, "paused")                                                                     \
+    X(REASON_ABSENT, "absent") /* Known to the leader alone. */                                    \
     X(REASON_SCHEDULED, "scheduled")                                                               \
     X(REASON_DEAD, "dead")                                                                         \
     X(REASON_DISCARDED, "discarded")                                                               \

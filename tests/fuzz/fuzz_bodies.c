@@ -47,6 +47,9 @@ static void check_publisher(const struct publisher_options *options)
     FUZZ_CHECK(publisher_options_decode(encoder_slice(&out), &read) == 0);
     FUZZ_CHECK(slice_equal(read.target, options->target));
     FUZZ_CHECK(slice_equal(read.headers, options->headers));
+    if (options->type != PUBLISHER_PUBSUB && target_is_pulled(read.target))
+        FUZZ_CHECK(token_name_is_valid(pull_name(read.target)) &&
+                   pull_path_is_safe(pull_path(read.target)));
     encoder_close(&out);
 }
 
@@ -103,6 +106,21 @@ static void read_publishers(struct desk *desk, struct slice body, bool change)
     }
 }
 
+static void read_poll(struct desk *desk, struct slice body)
+{
+    struct pull_poll poll;
+    request_body_poll(body, &desk->arena, &desk->problem, &poll);
+    if (desk->problem.status != 0)
+        return;
+    FUZZ_CHECK(poll.max <= BOUND_POLL_REQUESTS && poll.result_count <= BOUND_POLL_REQUESTS);
+    FUZZ_CHECK(poll.wait_seconds <= PULL_WAIT_SECONDS_MAX);
+    for (uint32_t i = 0; i < poll.result_count; i++) {
+        uint32_t status = poll.results[i].status;
+        FUZZ_CHECK(poll.results[i].receipt.length > 0);
+        FUZZ_CHECK(status == 0 || (status >= 200 && status <= 599));
+    }
+}
+
 static void read_others(struct desk *desk, struct slice body, unsigned which)
 {
     struct slice reason;
@@ -132,7 +150,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice input = slice_of(data, size);
     struct desk desk = {.problem = {0}};
     struct encoder answer = {0};
-    unsigned which = fuzz_choose(&input, 12);
+    unsigned which = fuzz_choose(&input, 13);
     uint8_t *copy = fuzz_copy(input);
     struct slice body = slice_of(copy, input.length);
     if (which < 3)
@@ -141,6 +159,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         read_topics(&desk, body, which == 4);
     else if (which < 7)
         read_publishers(&desk, body, which == 6);
+    else if (which == 12)
+        read_poll(&desk, body);
     else
         read_others(&desk, body, which - 7);
     if (desk.problem.status != 0)

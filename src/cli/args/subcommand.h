@@ -111,6 +111,7 @@ extern const struct subcommand command_message_cancel;
 extern const struct subcommand command_message_erase;
 extern const struct subcommand command_send;
 extern const struct subcommand command_listen;
+extern const struct subcommand command_forward;
 extern const struct subcommand command_search;
 extern const struct subcommand command_tail;
 extern const struct subcommand command_explain;

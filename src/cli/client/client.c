@@ -53,6 +53,7 @@ struct client {
     bool repeatable; /* It is carried out once, however often it is sent. */
     bool was_sent;   /* It has had a connection to the node. */
     bool any_body;
+    bool is_raw;
     bool has_timeout;
     struct curl_slist *headers; /* The headers of the request in flight. */
 };
@@ -309,6 +310,7 @@ CURL *client_begin(struct client *client, const struct client_request *request)
     client->json = NULL;
     client->was_get = strcmp(request->method, "GET") == 0;
     client->any_body = request->any_body;
+    client->is_raw = request->is_raw;
     client->headers = make_headers(client, request);
     client->repeatable = client->was_get || request->idempotency_key != NULL;
     client->was_sent = false;
@@ -445,7 +447,8 @@ struct answer client_end(struct client *client, CURLcode code)
     curl_easy_getinfo(client->easy, CURLINFO_RETRY_AFTER, &wait_seconds);
     answer.retry_after_ms = (uint64_t)wait_seconds * 1000;
     answer.body = encoder_slice(&client->body);
-    client->json = json_tree_read(answer.body, false, NULL);
+    if (!client->is_raw || answer.status != 200)
+        client->json = json_tree_read(answer.body, false, NULL);
     answer.json = client->json;
     const json_t *data = json_object_get(answer.json, "data");
     if (answer.status / 100 == 2 && answer.status != 204 && !client->any_body &&

@@ -63,6 +63,7 @@ struct client_request {
     /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object with
      * `data` is a failure, so that it is not mistaken for an empty result. */
     bool any_body;
+    bool is_raw; /* With `any_body`: that of a 200 is not parsed. */
 };
 
 struct answer client_call(struct client *client, const struct client_request *request);

@@ -1,5 +1,5 @@
-/* client_internal.h - the parts of client.c that event_wait.c and client_pool.c need to run
- * transfers of their own. Thread: main. */
+/* client_internal.h - the parts of client.c that event_wait.c, client_pool.c and `forward` need
+ * to run transfers of their own. Thread: main. */
 #ifndef POSTOFFICE_CLI_CLIENT_INTERNAL_H
 #define POSTOFFICE_CLI_CLIENT_INTERNAL_H
 

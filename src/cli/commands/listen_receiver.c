@@ -105,8 +105,7 @@ static void add_header_value(struct encoder *out, const char *label, const struc
     terminal_escape(out, value);
 }
 
-/* "12:00:07 POST /hook, topic orders, message 17, attempt 1" */
-static void add_summary(struct encoder *out, const struct head *head, uint64_t now_seconds)
+void listen_summarize(struct encoder *out, const struct head *head, uint64_t now_seconds)
 {
     time_t now = (time_t)now_seconds;
     struct tm parts;
@@ -188,7 +187,7 @@ unsigned listen_receiver_take(struct listen_receiver *receiver, const struct hea
         receiver->signer != NULL ? signature_error(receiver, head, body, now_seconds) : NULL;
     unsigned status = error != NULL ? 401 : next_status(receiver);
     enum terminal_colour colour = status < 300 ? COLOUR_GOOD : COLOUR_BAD;
-    add_summary(out, head, now_seconds);
+    listen_summarize(out, head, now_seconds);
     encoder_print(out, " -> %s%u%s\n", terminal_colour_on(colour), status,
                   terminal_colour_off(colour));
     add_headers(out, head, receiver->shows_all_headers);

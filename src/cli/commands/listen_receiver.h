@@ -30,5 +30,7 @@ struct listen_receiver {
  * to print on a terminal. */
 unsigned listen_receiver_take(struct listen_receiver *receiver, const struct head *head,
                               struct slice body, uint64_t now_seconds, struct encoder *out);
+/* Appends "12:00:07 POST /hook, topic orders, message 17, attempt 1". */
+void listen_summarize(struct encoder *out, const struct head *head, uint64_t now_seconds);
 
 #endif

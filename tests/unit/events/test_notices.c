@@ -203,6 +203,20 @@ static void test_certificates_and_disks_of_members(void **state)
     expect(1000, "");
 }
 
+static void test_an_absent_receiver_is_reported_once_when_messages_wait(void **state)
+{
+    struct publisher_view view = {
+        .publisher = {.id = SHOP, .options.target = slice_text("pull://shop/")}};
+    const struct publisher_activity activity = {.known = true, .absent_ms = now_ms};
+    (void)state;
+    for (int minute = 0; minute <= 8; minute++, now_ms += MINUTE_MS) {
+        if (minute == 1)
+            view.counts = (struct publisher_counts){.backlog = 1, .oldest_undelivered_ms = now_ms};
+        notices_backlog(notices, &view, &activity, now_ms);
+        expect(0, minute == 6 ? "publisher-7 receiver.absent;" : "");
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -215,6 +229,7 @@ int main(void)
         TEST(test_the_queue_keeps_the_newest),
         TEST(test_a_restart_is_no_missing_member),
         TEST(test_certificates_and_disks_of_members),
+        TEST(test_an_absent_receiver_is_reported_once_when_messages_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

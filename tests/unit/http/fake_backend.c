@@ -587,6 +587,21 @@ static void on_link_forget(void *context, uint64_t ticket, struct slice topic, s
     answer(context, ticket, (struct backend_result){0});
 }
 
+static void on_pull(void *context, uint64_t ticket, const struct pull_poll *poll)
+{
+    for (uint32_t i = 0; i < poll->result_count; i++)
+        poll->results[i].is_stale = true;
+    answer(context, ticket, (struct backend_result){0});
+}
+
+static void on_pull_write(void *context, const struct backend_polled *polled,
+                          struct json_writer *json)
+{
+    (void)context;
+    (void)polled;
+    (void)json;
+}
+
 void fake_init(struct fake_backend *fake)
 {
     *fake = (struct fake_backend){.next_id = 42,
@@ -887,6 +902,8 @@ struct backend fake_backend(struct fake_backend *fake)
         .link_take = on_link_take,
         .link_find = on_link_find,
         .link_forget = on_link_forget,
+        .pull = on_pull,
+        .pull_write = on_pull_write,
     };
 }
 

@@ -383,6 +383,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/pull": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Fetch requests, and bring their results
+         * @description Returns the requests of the publishers whose target is pull://NAME/PATH, where NAME is that of the caller's token. A poll that has waited for a second ends empty when there is work: poll again at once. It is safe to repeat. 409 second_fetcher: the token has a link, and another fetcher.
+         */
+        post: operations["pull"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/links": {
         parameters: {
             query?: never;
@@ -1319,7 +1339,7 @@ export interface components {
             active?: boolean | null;
             /** @description true: deliver only new messages; false: also those that the topic has. Default: false. */
             from_now?: boolean | null;
-            /** @description An http or https URL, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
+            /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
             target: string;
             /** @description Timeout of one attempt. Default: 30. */
             seconds_timeout?: number | null;
@@ -1403,7 +1423,7 @@ export interface components {
         PublisherChange: {
             /** @description false pauses, true resumes. */
             active?: boolean;
-            /** @description An http or https URL, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
+            /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
             target?: string;
             /** @description Timeout of one attempt. Default: 30. */
             seconds_timeout?: number | null;
@@ -1851,7 +1871,7 @@ export interface components {
         /** @description What is the matter with a publisher, and what helps. */
         Diagnosis: {
             /** @enum {unknown} */
-            cause: "paused" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
+            cause: "paused" | "absent" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
             /** @description One sentence. */
             text: string;
             /** @description The reason of a pause, or the text of the last failure. */
@@ -1871,7 +1891,7 @@ export interface components {
             publisher: number;
             state: components["schemas"]["DeliveryState"];
             /** @enum {unknown} */
-            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now";
+            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now";
             /** @description One sentence. */
             text: string;
             /** Format: date-time */
@@ -1902,6 +1922,40 @@ export interface components {
         Decision: {
             /** @description Default: all publishers of the message. */
             publisher?: number | null;
+        };
+        Poll: {
+            /** @description So many requests at most; 0 only brings results. Default: 10. */
+            max?: number;
+            /** @description How long to wait for a request. Default: 25. */
+            wait_seconds?: number;
+            results?: components["schemas"]["PullResult"][];
+            /** @description Names the process that polls. A token that has a link may have only one at a time. */
+            fetcher?: string;
+        };
+        PullResult: {
+            receipt: string;
+            /** @description As a target would answer, from 200 on. 0: the service was not reached, which uses no attempt. */
+            status: number;
+            /** @description Its start is kept with a failure. */
+            body?: string;
+            /** @description Seconds, as the header Retry-After of a 429 or 503. */
+            retry_after?: number;
+        };
+        /** @description The POST that a target would get. It has either body or body_base64. */
+        PulledRequest: {
+            /** @description Names the request in its result. */
+            receipt: string;
+            publisher: number;
+            /** @description The time for its result. */
+            seconds_timeout: number;
+            /** @description The path and query of the target. */
+            path: string;
+            headers: {
+                [key: string]: string;
+            };
+            body?: string;
+            /** @description For a body that is not UTF-8. */
+            body_base64?: string;
         };
         KeySelection: {
             key: string;
@@ -3530,6 +3584,59 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    pull: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "max": 10,
+                 *       "wait_seconds": 0,
+                 *       "results": [
+                 *         {
+                 *           "receipt": "5f0c9a1e7b3d2c48",
+                 *           "status": 200
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["Poll"];
+            };
+        };
+        responses: {
+            /** @description The results were taken. The answer has up to about 1 MiB, or one request. */
+            200: {
+                headers: {
+                    /** @description Too many polls wait: pause for so many seconds after an empty answer. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["PulledRequest"][];
+                        /** @description Receipts whose results were ignored: they are unknown, late, or had a result before. */
+                        stale: string[];
+                        /** @description How many publishers name this token, in its topics. */
+                        publishers: number;
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            409: components["responses"]["Conflict"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];

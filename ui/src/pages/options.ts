@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'A URL; for Pub/Sub a topic, or projects/PROJECT/topics/TOPIC; for a Postoffice https://HOST/api/topics/NAME.',
+        hint: 'A URL, or pull://TOKEN-NAME/PATH for a receiver that fetches; for Pub/Sub a topic, or projects/PROJECT/topics/TOPIC; for a Postoffice https://HOST/api/topics/NAME.',
         kind: 'text',
         usual: 'https://…',
         required: true,

@@ -179,7 +179,8 @@ function Fields(props: { of: Description; route: Route }) {
 
 function mayUse({ operation }: Route): boolean {
     const role = operation['x-role'] ?? 'none'
-    return role === 'none' || (isCustomer.value ? operation['x-subscribe'] === true : may(role as Role))
+    if (role === 'none' || role === 'any') return true
+    return isCustomer.value ? operation['x-subscribe'] === true : may(role as Role)
 }
 
 function One(props: { of: Description; route: Route }) {
@@ -207,7 +208,9 @@ function One(props: { of: Description; route: Route }) {
                         <span class="soft">
                             {role === 'none'
                                 ? 'Needs no token.'
-                                : `Needs the role ${role}${route.operation['x-subscribe'] === true ? ' or subscribe' : ''}${mayUse(route) ? '' : ', which you do not have'}.`}
+                                : role === 'any'
+                                  ? 'Needs a token of any role.'
+                                  : `Needs the role ${role}${route.operation['x-subscribe'] === true ? ' or subscribe' : ''}${mayUse(route) ? '' : ', which you do not have'}.`}
                         </span>
                     </p>
                     <Fields of={of} route={route} />

@@ -86,6 +86,8 @@ export function explained(
             const reason = details.pause_reason == null || details.pause_reason === '' ? '' : `: “${details.pause_reason}”`
             return `${who}${why.since === null ? '' : ` (${at(why.since)})`}${reason}. It goes on when somebody resumes it.`
         }
+        case 'absent':
+            return `It waits until ${target} fetches it, and uses no attempts meanwhile.`
         case 'scheduled':
             return `It is to be sent ${at(message.schedule_at ?? why.next_attempt_at)}.`
         case 'dead':

@@ -29,6 +29,7 @@ export interface Standing {
 
 const looks: Record<Diagnosis['cause'], [Mark, Tone, word: string]> = {
     paused: ['bars', 'soft', 'Paused'],
+    absent: ['ring', 'hold', 'Absent'],
     circuit_open: ['triangle', 'bad', 'Circuit open'],
     retry_after: ['clock', 'hold', 'Throttled'],
     throttled: ['clock', 'hold', 'Throttled'],
@@ -88,7 +89,7 @@ export function standing(publisher: Publisher, now: Date, zone: Zone): Standing 
         const why = diagnosis.detail === null ? said : `“${diagnosis.detail}”`
         return { mark, tone, word: `${word}${pausedBy(publisher)}`, why, next: held ? 'when resumed' : '', held }
     }
-    const next = held ? until(publisher.next_attempt_at, now, zone) : ''
+    const next = !held ? '' : diagnosis.cause === 'absent' ? 'when fetched' : until(publisher.next_attempt_at, now, zone)
     const why = `${diagnosis.text} ${diagnosis.done_at === null ? diagnosis.advice : done(diagnosis, now)}`
     return diagnosis.done_at !== null && publisher.state === 'active'
         ? { mark: 'disc', tone: 'good', word: 'Catches up', why, next, held }

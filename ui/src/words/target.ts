@@ -24,10 +24,11 @@ export function place(target: string): string {
         .replace(/\/$/, '')
 }
 
-/** Writes the host alone, or the topic of a target that is no URL. */
+/** Writes the host alone, the token that pulls, or the topic of a target that is no URL. */
 export function host(target: string): string {
     const [, topic] = pubsub(target) ?? []
     if (topic !== undefined) return topic
+    if (target.startsWith('pull://')) return target.split('/')[2] ?? target
     return /^https?:/i.test(target) ? (place(target).split('/')[0] ?? target) : target
 }
 

@@ -222,6 +222,25 @@ static void test_the_cause_that_must_end_first_is_named(void **state)
     expect_text(CAUSE_PAUSED, "The publisher is paused.");
 }
 
+static void test_a_receiver_is_absent_once_it_misses_a_message_or_after_a_minute(void **state)
+{
+    (void)state;
+    view.publisher.options.target = slice_text("pull://shop/a");
+    activity.absent_ms = NOW_MS - DIAGNOSIS_ABSENT_MS + 1;
+    expect(CAUSE_NONE);
+    activity.absent_ms--;
+    assert_int_equal(diagnose(&view, &activity, NOW_MS).cause, CAUSE_ABSENT);
+    view.counts.dead = 1;
+    expect(CAUSE_DEAD);
+    activity.absent_ms = NOW_MS;
+    let_wait(1, 0);
+    view.circuit.state = CIRCUIT_OPEN;
+    struct diagnosis diagnosis = diagnose(&view, &activity, NOW_MS);
+    assert_non_null(strstr(diagnosis.text, "the token shop has not polled since"));
+    view.publisher.paused = true;
+    expect(CAUSE_PAUSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +258,8 @@ int main(void)
                                begin),
         cmocka_unit_test_setup(test_only_a_shrinking_backlog_has_an_end, begin),
         cmocka_unit_test_setup(test_the_cause_that_must_end_first_is_named, begin),
+        cmocka_unit_test_setup(test_a_receiver_is_absent_once_it_misses_a_message_or_after_a_minute,
+                               begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

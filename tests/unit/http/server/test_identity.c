@@ -87,6 +87,7 @@ static const char *who_may(const struct route *route)
         {NULL, "/openapi.json", "-"},
         {NULL, "/api/session", "-"},
         {NULL, "/in/", "-"}, /* Its topic says who may. */
+        {NULL, "/api/pull", "PROA"},
         {NULL, "/api/tokens", "A"},
         {NULL, "/api/audit", "OA"},
         {NULL, "/api/backup", "A"},
@@ -321,6 +322,7 @@ static const struct customer_route {
     {"POST /api/publishers/{id}/compare", "", "{\"max_attempts\":5}", true},
     {"POST /api/publishers/{id}/rotate-secret", "", "", true},
     {"POST /api/publishers/{id}/replay", "", "", true},
+    {"POST /api/pull", "", "", false},
     {"GET /api/replays", "", "", false},
     {"GET /api/replays/{id}", "", "", false},
     {"DELETE /api/replays/{id}", "", "", true},
@@ -397,8 +399,9 @@ static void test_subscribe_has_only_its_routes_topics_and_type(void **state)
         expect_refusal(route, "operate and Pub/Sub",
                        ask_limited(route, ROLE_OPERATE, "orders", PUBLISHER_PUBSUB),
                        route->handle == publisher_create);
-        /* These two lists name no topic, and leave others out. */
-        if (route->handle != topic_list && route->handle != replay_list)
+        /* These name no topic, and leave others out. */
+        if (route->handle != topic_list && route->handle != replay_list &&
+            route->handle != pull_poll)
             expect_refusal(route, "another topic",
                            ask_limited(route, ROLE_SUBSCRIBE, "order", PUBLISHER_HTTP), true);
     }

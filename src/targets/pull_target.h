@@ -1,0 +1,50 @@
+/* pull_target.h - carries the requests of HTTP targets (http_target.h) whose URL is pull://: writes
+ * each as JSON when a poll fetches it, and reports the result that a later poll brings.
+ * src/delivery/pull_queue.h decides which poll gets what.
+ * Thread: the loop. */
+#ifndef POSTOFFICE_TARGETS_PULL_TARGET_H
+#define POSTOFFICE_TARGETS_PULL_TARGET_H
+
+#include "base/json_write.h"
+#include "src/delivery/pull_queue.h"
+
+#include <uv.h>
+
+struct pull_target;
+
+/* As `wake` and `answer` of struct pull_events. */
+typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
+typedef void (*pull_done)(void *context, struct pull_answer *answer);
+
+struct pull_target *pull_target_new(uv_loop_t *loop, uint32_t polls_max);
+void pull_target_attach_delivery(struct pull_target *target, pull_wake wake, void *context);
+void pull_target_attach_api(struct pull_target *target, pull_done done, void *context);
+/* Drops all requests and polls. The memory is freed in the loop's next turn. */
+void pull_target_close(struct pull_target *target);
+
+/* ---- Delivery: as in struct delivery_port and struct delivery_target ---- */
+
+struct demand pull_target_demand(struct pull_target *target, uint32_t publisher_id,
+                                 const struct publisher_options *options, struct slice topic);
+/* Borrows the port until the request has ended. */
+void pull_target_send(struct pull_target *target, const struct target_port *port,
+                      const struct delivery_send *send, const char *public_id);
+void pull_target_recall(struct pull_target *target, uint32_t publisher_id);
+void pull_target_cancel(struct pull_target *target, uint32_t publisher_id);
+
+/* ---- The API ---- */
+
+/* Takes the poll's results, marks the stale ones, and opens the poll. Errors: those of
+ * pull_queue_poll(). */
+int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, uint64_t ticket);
+/* Fetches the requests of an answer, and writes them as the elements of a list. */
+void pull_target_write(struct pull_target *target, struct pull_answer *answer,
+                       struct json_writer *json);
+/* As pull_queue_stop(). */
+void pull_target_stop(struct pull_target *target);
+
+/* As pull_queue_absent_ms(), in wall-clock time. */
+uint64_t pull_target_absent_ms(struct pull_target *target, uint32_t publisher_id);
+const struct pull_queue *pull_target_queue(const struct pull_target *target);
+
+#endif
