@@ -49,6 +49,7 @@ class Message:
 @dataclass(eq=False)
 class Publisher:
     link: bool = False
+    pulls: bool = False
     tenants: str = None  # Its filter.
     paused: bool = False
     target: str = "up"  # Or "picky" or "down".

@@ -1,15 +1,19 @@
 """The real side of test_model.py: a node whose days pass on request, and targets."""
 
 import collections
+import contextlib
+import email.message
+import http.client
 import json
 import shutil
 import subprocess
+import threading
 import time
 from datetime import datetime, timezone
 from pathlib import Path
 
 from node import PATIENCE, environment, wait_until
-from receiver import Receiver, Reply
+from receiver import Receiver, Reply, Request
 from test_clock import REAL_MONOTONIC, library
 
 DAY = 24 * 3600
@@ -133,6 +137,50 @@ class HttpTarget:
 
     def close(self):
         self.receiver.down()
+
+
+class PullTarget(HttpTarget):
+    """A worker with a token of its own. It is down while it does not poll."""
+
+    def __init__(self, site, name):
+        self.mode = "down"
+        self.site, self.name = site, name
+        self.options = {"target": f"pull://{name}/"}
+        self._accepted = []
+        self._known = collections.defaultdict(set)
+        self._token = site.data("POST", "/api/tokens", {"name": name, "role": "read"})["token"]
+        self._closed = threading.Event()
+        self._worker = threading.Thread(target=self._work, daemon=True)
+        self._worker.start()
+
+    def _result(self, fetched):
+        headers = email.message.Message()
+        for name, value in fetched["headers"].items():
+            headers[name] = value
+        request = Request(0, "POST", fetched["path"], headers, fetched["body"])
+        status = 0 if self.mode == "down" else self._answer(request).status
+        return {"receipt": fetched["receipt"], "status": status}
+
+    def _work(self):
+        headers, results = {"authorization": f"Bearer {self._token}"}, []
+        while not self._closed.wait(0 if results else 0.05):
+            body = {"max": 0 if self.mode == "down" else 16, "wait_seconds": 0, "results": results}
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                if results or body["max"]:
+                    answer = self.site.node.post("/api/pull", body, headers, quiet=True)
+                    if answer.status == 200:
+                        results = [self._result(each) for each in answer.json()["data"]]
+                continue
+            time.sleep(0.05)
+
+    def set(self, mode):
+        self.mode = mode
+
+    def close(self):
+        self._closed.set()
+        self._worker.join()
+        with contextlib.suppress(OSError):
+            self.site.node.delete(f"/api/tokens/{self.name}")
 
 
 class LinkTarget:

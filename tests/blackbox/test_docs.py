@@ -28,6 +28,7 @@ ELSEWHERE = {
     "docs/migrate.md": "tests/blackbox/test_docs_programs.py",
     "docs/outbox.md": "tests/blackbox/test_docs_programs.py",
     "docs/recipes.md": "tests/blackbox/test_docs_output.py",
+    "docs/pull.md": "tests/blackbox/test_docs_output.py",
     "docs/promises.md": "tests/blackbox/test_docs_programs.py",
 }
 EMULATOR = """import http.server as h

@@ -165,3 +165,59 @@ def test_a_proxy_adds_the_token_for_those_who_are_signed_in(machine, admin_token
     assert machine.run(f"{create} -b person=1 -H 'origin: http://other.example'").endswith(" 403")
     assert machine.run(f"{create} -b person=1 -H 'origin: http://127.0.0.1:8080'").endswith(" 201")
     assert '"role":"admin"' in machine.run("curl -s -b person=1 127.0.0.1:8080/api/session")
+
+
+# ---- docs/pull.md ----
+
+
+@in_sandbox
+def test_a_laptop_and_a_worker_fetch_as_shown(machine, admin_token):
+    def timeless(read):
+        return lambda: re.sub(r"\(\d+ ms\)", "(2 ms)", read())
+
+    def words(text):
+        return " ".join(text.split())
+
+    node = {"https://postoffice.example": "http://127.0.0.1:4000"}
+    set_up, forward, worker, *_ = blocks("docs/pull.md")
+    forwarded, absent, worked, *_ = blocks("docs/pull.md", "text")
+    (unit,) = blocks("docs/pull.md", "ini")
+    as_admin = f"export POSTOFFICE_TOKEN={admin_token}\n"
+    token = machine.run(f"{as_admin}{set_up}echo $LAPTOP_TOKEN").split()[-1]
+    assert words(steady(absent)) in words(steady(machine.run(f"{as_admin}postoffice status")))
+
+    _, heard = machine.start("postoffice listen 3000")
+    wait_until(lambda: "listening" in heard(), "the service is up")
+    process, told = machine.start(f"LAPTOP_TOKEN={token}\n{replace(forward, **node)}")
+    expect_eventually(timeless(told), replace(forwarded, **node))
+    machine.end(process)
+
+    send = as_admin + set_up.splitlines()[2]
+    process, told = machine.start(f"LAPTOP_TOKEN={token}\n{replace(worker, **node)}")
+    machine.run(send)
+    expect_eventually(told, worked)
+    backlog = f"{as_admin}postoffice publisher show 1 --json"
+    wait_until(lambda: '"backlog":0' in machine.run(backlog), "its result has come")
+    machine.end(process)
+
+    (machine.home / "forward.service").write_text(unit)
+    assert machine.run("systemd-analyze verify ./forward.service") == ""
+
+
+@in_sandbox
+def test_a_shop_takes_a_topic_from_its_centre_as_shown(machine, admin_token):
+    *_, at_centre, at_shop = blocks("docs/pull.md")
+    centre = "http://127.0.0.1:4100"
+    machine.start(
+        "postoffice serve --api-tokens-file tokens --data-dir centre --listen 127.0.0.1:4100"
+        " --raft-listen 127.0.0.1:4101"
+    )
+    wait_ready(machine, 4100)
+    as_admin = f"export POSTOFFICE_TOKEN={admin_token}\n"
+    there = f"{as_admin}export POSTOFFICE_URL={centre}\n"
+    token = machine.run(f"{there}{at_centre}echo $SITE_TOKEN").split()[-1]
+    at_shop = replace(at_shop, **{"https://postoffice.example": centre})
+    machine.start(f"{as_admin}SITE_TOKEN={token}\n{at_shop}")
+    machine.run(f"{there}postoffice send -t prices 199")
+    stored = f"{as_admin}postoffice search -t prices --json || true"
+    wait_until(lambda: '"origin":"centre"' in machine.run(stored), "the shop has the price")

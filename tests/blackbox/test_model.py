@@ -20,8 +20,8 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_sta
 
 from model import UNDELIVERED, WAITING, Message, Publisher, Topic
 from model_check import Checker, eventually, expect
-from model_world import DAY, HttpTarget, LinkTarget, Site
-from node import DEFAULTS, SEED
+from model_world import DAY, HttpTarget, LinkTarget, PullTarget, Site
+from node import DEFAULTS, SEED, run_program
 
 pytestmark = [pytest.mark.long, pytest.mark.release_only("libfaketime and a sanitizer clash")]
 
@@ -60,6 +60,8 @@ kinds = one_of(
     {"ordering": "key"},
     {"ordering": "strict"},
     {"ordering": "strict", "link": True},
+    {"ordering": "key", "pulls": True},
+    {"gives_up": True, "at_most_once": True, "pulls": True},
 )
 subscriptions = st.builds(dict, kinds, tenants=filters, paused=seldom, target=modes, expires=seldom)
 
@@ -321,7 +323,10 @@ class Life(RuleBasedStateMachine):
 
     def _subscribe(self, options, from_now):
         publisher = Publisher(**options)
-        target = LinkTarget(self.centre, next(NAMES)) if publisher.link else HttpTarget()
+        if publisher.pulls:
+            target = PullTarget(self.site, next(NAMES))
+        else:
+            target = LinkTarget(self.centre, next(NAMES)) if publisher.link else HttpTarget()
         self.checker.targets[publisher] = target
         self._set_target(publisher, publisher.target)
         body = {
@@ -457,10 +462,15 @@ class Life(RuleBasedStateMachine):
             self._pause(publisher, False)
 
 
-def test_the_node_does_what_the_manual_promises(new_node, capsys):
+def test_the_node_does_what_the_manual_promises(new_node, capsys, tmp_path):
+    tokens = tmp_path / "tokens"
+    made = run_program("token", "create", "--name=admin", "--role=admin", f"--file={tokens}")
     deadline = time.monotonic() + SECONDS
     for seed in itertools.count(SEED):
-        sites = [Site(new_node("--retention=1000d", start=False)) for _ in range(2)]
+        nodes = [new_node("--retention=1000d", start=False) for _ in range(2)]
+        nodes[0].flags += [f"--api-tokens-file={tokens}", "--target-allow=127.0.0.0/8"]
+        nodes[0].token = made.stdout.split()[-1]
+        sites = [Site(each) for each in nodes]
 
         @hypothesis.seed(seed)
         @without_repetition()

@@ -333,7 +333,7 @@ def wait_for_all(world):
 
 def check_arrived(world, publisher):
     for number in missing(world, publisher):
-        assert publisher.kind == "at_most_once", f"lost: {world.tell(publisher, number)}"
+        assert "guarantee" in publisher.options, f"lost: {world.tell(publisher, number)}"
         assert world.delivery(publisher, number)["state"] == "ambiguous"
 
 
@@ -342,7 +342,7 @@ def check_duplicates(world, publisher):
     for arrival in world.inbox.of(publisher.name):
         number = arrival.number
         if number in seen:
-            assert publisher.kind != "at_most_once", f"twice: {world.tell(publisher, number)}"
+            assert "guarantee" not in publisher.options, f"twice: {world.tell(publisher, number)}"
             assert arrival.identity == seen[number], f"two ids: {world.tell(publisher, number)}"
             assert arrival.marked, f"not marked: {world.tell(publisher, number)}"
         seen[number] = arrival.identity
@@ -421,6 +421,7 @@ def test_promises_hold_in_any_weather(world):
     for kind in KINDS:
         world.create(kind)
     linked = world.link()
+    forward = world.targets.forward(world.nodes)
 
     live_through_the_weather(world, good)
     world.late_names = False
@@ -429,6 +430,7 @@ def test_promises_hold_in_any_weather(world):
     world.delete(dead)
     wait_for_all(world)
     world.say("everything has arrived")
+    assert forward.stop() == 0
 
     assert world.state(good)["last_error"] is None
     assert {each.number for each in world.inbox.of(recovered.name)} == set(range(world.kept))

@@ -18,6 +18,7 @@ from forward_proxy import ForwardProxy
 from google import PubSub
 from name_server import NameServer
 from origin_host import OriginHost
+from puller import Forward
 from raw_receiver import RawReceiver
 from receiver import Receiver, Reply
 from router import SITES, inside
@@ -28,7 +29,7 @@ KEEP = b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=5\r\ncontent-length: 0\r\n\r\n"
 CLOSE = b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
 KINDS = (
     "plain", "strict", "key", "at_most_once", "closing", "named", "https", "http2",
-    "certificate", "oauth", "proxy", "tunnel", "pubsub",
+    "certificate", "oauth", "proxy", "tunnel", "pubsub", "pulled", "pulled_once",
 )  # fmt: skip
 
 
@@ -111,6 +112,7 @@ class Targets:
         kinds = chance.sample(KINDS, len(KINDS))
         self.site_of = {kind: sites[i % len(sites)] for i, kind in enumerate(kinds)}
         self.site_of["tunnel"] = self.site_of["proxy"]
+        self.site_of["pulled_once"] = self.site_of["pulled"]
         self._ports = {}
         for kind, site in self.site_of.items():
             with inside(site.namespace):
@@ -131,6 +133,9 @@ class Targets:
         """Those of a publisher whose messages go to this inbox."""
         if kind == "pubsub":
             return {"type": "pubsub", "target": name, "ordering": "strict"}
+        if kind.startswith("pulled"):
+            more = {"ordering": "key"} if kind == "pulled" else {"guarantee": "at_most_once"}
+            return {"target": f"pull://anonymous/{name}", **more}
         host = {"named": "shop.test", "proxy": "inner.test", "tunnel": "inner.test"}.get(
             kind, self.site_of[kind].address
         )
@@ -148,6 +153,15 @@ class Targets:
         if kind in ("strict", "https", "http2", "proxy", "tunnel"):
             more["ordering"] = "strict" if kind == "strict" else "key"
         return {"target": f"{scheme}://{host}:{self._ports[kind]}/{name}", **more}
+
+    def forward(self, nodes):
+        """Starts the receiver of the pulled kinds, whose polls cross its site's line."""
+        site = self.site_of["pulled"]
+        service = f"http://{site.address}:{self._ports['pulled']}"
+        prefix = ["ip", "netns", "exec", site.namespace]
+        made = Forward([node.url for node in nodes], service, prefix=prefix)
+        self._stack.callback(made.close)
+        return made.start()
 
     def _up(self, server, site):
         server.host = site.address

@@ -38,6 +38,8 @@
       "a centre skips what is not above its highest position")                                     \
     X(LINK_TAKES_OLD, "link-takes-old", "a centre stores an old request that arrives late")        \
     X(LINK_STALE_MARK, "link-stale-mark", "a centre stores lines that an older mark has judged")   \
+    X(DEMAND_IGNORED, "demand-ignored", "messages are granted to a receiver that does not poll")   \
+    X(PULL_UNASKED, "pull-unasked", "a poll fetches a request unchecked")                          \
     X(POISON_IGNORED, "poison-ignored", "a message that should block is given up")                 \
     X(AMBIGUOUS_RESENT, "ambiguous-resent",                                                        \
       "a message that may have arrived is sent again under at_most_once")                          \

@@ -185,6 +185,7 @@ void node_turn(struct node *node)
     node_announce(node);
     node_transfer_step(node);
     leadership_run(node->leadership, node_wall_ms(node));
+    pullers_turn(node);
     uint64_t gathered_ms = proposer_pump(node->proposer, node_clock_ms(node));
     network_read(node);
     if (journal_no_space(node))
@@ -486,6 +487,7 @@ void node_crash(struct node *node)
     trace(node->world, TRACE_CRASH, node->id, node->disk.durable.last, node->disk.term, 0);
     oracle_crashed(node);
     node->up = false;
+    pullers_crash(node);
     leadership_free(node->leadership);
     proposer_free(node->proposer);
     replica_free(node->replica);

@@ -16,6 +16,7 @@
 #include "damage.h"
 #include "disk.h"
 #include "network.h"
+#include "pullers.h"
 #include "raft/cluster/bootstrap.h"
 #include "raft/cluster/cluster.h"
 #include "raft/cluster/sender.h"
@@ -113,6 +114,7 @@ struct node {
     struct catalog *catalog;
     struct proposer *proposer;
     struct leadership *leadership;
+    struct node_pull pull;
     struct leadership_transfer leadership_transfer;
     struct transfer transfer;
     uint64_t leading_term; /* As last announced. */

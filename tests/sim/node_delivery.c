@@ -70,8 +70,10 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     struct node *node = context;
     struct slice rest = command;
     struct command decoded;
-    if (command_next(&rest, &decoded) == 0)
+    if (command_next(&rest, &decoded) == 0) {
         ledger_proposed(node->world->ledger, node, &decoded);
+        pullers_proposed(node, &decoded);
+    }
     if (mutate(node, command, token))
         return;
     struct encoder *out = proposer_begin(node->proposer);
@@ -148,21 +150,10 @@ static void port_send(void *context, const struct delivery_send *send)
         wrong.rest = 0;
     if (send->options->type == PUBLISHER_LINK)
         link_send(context, &wrong);
+    else if (target_is_pulled(send->options->target))
+        pullers_send(context, &wrong);
     else
         receivers_send(context, &wrong);
-}
-
-/* Recalls come too late here: the receivers get what was dispatched. */
-static void port_recall(void *context, uint32_t publisher_id)
-{
-    (void)context;
-    (void)publisher_id;
-}
-
-static void port_cancel(void *context, uint32_t publisher_id)
-{
-    (void)context;
-    (void)publisher_id;
 }
 
 static void on_wake(struct event *event)
@@ -215,8 +206,10 @@ struct leadership *node_leadership_new(struct node *node)
         .propose_joined = port_propose_joined,
         .read = port_read,
         .send = port_send,
-        .recall = port_recall,
-        .cancel = port_cancel,
+        .demand = pullers_demand,
+        /* For other targets these come too late: the receivers get what was dispatched. */
+        .recall = pullers_recall,
+        .cancel = pullers_cancel,
         .wake = port_wake,
         .clock_us = port_clock_us,
         .random = port_random,

@@ -86,9 +86,10 @@ static bool begin_first(struct client *client)
     client->action = ACTION_PUBLISHER;
     client->publisher = ++clients->publishers_made;
     client->topic = 1 + client->publisher % OPERATOR_TOPICS;
-    clients->specs[client->publisher] = link_is_publisher(world, client->publisher)
-                                            ? spec_draw_link(&world->dice)
-                                            : spec_draw(&world->dice, world->options.seed % 3 == 2);
+    clients->specs[client->publisher] =
+        link_is_publisher(world, client->publisher)
+            ? spec_draw_link(&world->dice)
+            : spec_draw(&world->dice, world->options.seed % 3 == 2 && !world->options.pulls);
     return true;
 }
 

@@ -39,6 +39,8 @@ static void encode_publisher(struct node *node, const struct client *client, uin
     char target[24];
     const struct publisher_spec *publisher_spec = &node->world->clients.specs[client->publisher];
     struct publisher_options options = spec_options(publisher_spec, client->publisher, target);
+    pullers_name(node->world, client->publisher, publisher_spec->home, target);
+    options.target = slice_text(target);
     const struct command_publisher_create create = {
         .topic_id = topic_id, .from_now = client->publisher > OPERATOR_EARLY, .options = options};
     const struct command_publisher_update update = {.publisher_id = client->publisher,

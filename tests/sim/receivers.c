@@ -32,6 +32,7 @@ struct request {
     uint64_t retry_after_ms; /* Retry-After; 0: none. */
     uint64_t index;          /* The last entry that its sender had applied. */
     bool stale;              /* Its connection was being closed. */
+    uint64_t receipt;        /* Of a request that a poll has fetched; 0: it was sent. */
 };
 
 static void drop(struct event *event)
@@ -63,6 +64,13 @@ static void on_answer(struct event *event)
 {
     struct request *request = (struct request *)event;
     struct node *node = event->owner;
+    /* A worker reports only a status, or that it has found no service. */
+    bool has_result = request->attempt.status != 0 || request->attempt.class == ATTEMPT_CONNECT;
+    if (request->receipt != 0 && !(has_result && pullers_settle(node, request->receipt))) {
+        node->requests--;
+        event_drop(event);
+        return;
+    }
     if (request->attempt.class != ATTEMPT_OK)
         trace(node->world, TRACE_FAILED, request->publisher_id, request->sends[0].shared->position,
               request->attempt.class, 0);
@@ -194,7 +202,7 @@ static bool meet_stale_connection(struct request *request, uint64_t work_ms)
     bool fresh = false;
     for (uint32_t i = 0; i < request->count; i++)
         fresh |= request->sends[i].fresh;
-    if (world->quiet || fresh || !dice_chance(&world->dice, 20))
+    if (world->quiet || fresh || request->receipt != 0 || !dice_chance(&world->dice, 20))
         return false;
     if (dice_chance(&world->dice, 300))
         take(world, request, work_ms);
@@ -227,6 +235,8 @@ static bool may_go_out(struct node *node, const struct delivery_send *send)
                                   node_wall_ms(node));
 }
 
+static void receive(struct request *request, enum receiver_mode mode);
+
 static void on_sending(struct event *event)
 {
     struct request *request = (struct request *)event;
@@ -248,6 +258,14 @@ static void on_sending(struct event *event)
         return;
     }
     oracle_begins(node, request->sends, request->index);
+    receive(request, mode);
+}
+
+static void receive(struct request *request, enum receiver_mode mode)
+{
+    struct node *node = request->event.owner;
+    struct world *world = node->world;
+    struct dice *dice = &world->dice;
     oracle_batch(world, request->sends, request->count);
     uint64_t work = pace(dice, mode);
     if (reject_batch(request, work))
@@ -300,4 +318,27 @@ void receivers_send(struct node *node, const struct delivery_send *send)
     request->index = catalog_applied_index(node->catalog);
     node->requests++;
     node_schedule(node, &request->event, connecting_ms(node->world));
+}
+
+void receivers_take_fetched(struct node *node, const struct delivery_send *send, uint64_t index,
+                            uint64_t receipt, bool is_lost)
+{
+    enum receiver_mode mode = node->world->receivers.modes[send->publisher_id];
+    struct request *request = memory_new(sizeof *request);
+    *request = (struct request){.event = {.owner = node, .drop = drop},
+                                .sends = {*send},
+                                .count = 1,
+                                .publisher_id = send->publisher_id,
+                                .started_ms = node_wall_ms(node),
+                                .index = index,
+                                .receipt = receipt};
+    shared_message_ref(send->shared);
+    node->requests++;
+    oracle_begins(node, send, index);
+    if (!is_lost && mode != RECEIVER_AWAY) {
+        receive(request, mode);
+        return;
+    }
+    oracle_sends(node, send);
+    answer(request, is_lost ? ATTEMPT_TIMEOUT : ATTEMPT_CONNECT, 0, 2);
 }

@@ -25,5 +25,9 @@ struct receivers {
 
 /* Takes a message of a request from the node's leadership. */
 void receivers_send(struct node *node, const struct delivery_send *send);
+/* Takes a request that a poll has fetched, which was dispatched when entry `index` was applied. With
+ * `is_lost` the poll's client has gone. */
+void receivers_take_fetched(struct node *node, const struct delivery_send *send, uint64_t index,
+                            uint64_t receipt, bool is_lost);
 
 #endif

@@ -16,6 +16,7 @@ struct sim_options {
     const char *directory; /* For the stores. */
     struct link *link;     /* The world is one side of it (link.h); NULL: it is alone. */
     bool is_centre;
+    bool pulls; /* Most targets are pull:// (pullers.h). */
 };
 
 /* Counters for the summary. */
@@ -79,6 +80,8 @@ struct sim_options {
     X(attempts, "messages sent to receivers")                                                      \
     X(batched, "messages that followed another in its request")                                    \
     X(split, "batches that were rejected")                                                         \
+    X(fetched, "requests that polls have fetched")                                                 \
+    X(sleeps, "pullers that fell asleep")                                                          \
     X(marked, "requests marked as maybe duplicate")                                                \
     X(duplicates, "duplicates that were marked")                                                   \
     X(linked, "messages that links have brought")                                                  \

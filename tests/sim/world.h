@@ -37,6 +37,7 @@ struct world {
     struct node nodes[NODES_MAX];
     struct clients clients;
     struct receivers receivers;
+    struct pullers pullers;
     struct ledger *ledger;
     struct oracle oracle;
 };
