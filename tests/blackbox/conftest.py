@@ -12,6 +12,7 @@ from cluster import Cluster
 from load import stop_all_writers
 from name_server import NameServer, why_not
 from node import Node
+from puller import Forward
 from receiver import Receiver
 from sandbox import Sandbox
 
@@ -174,6 +175,19 @@ def new_receiver():
     yield make
     for each in made:
         each.down()
+
+
+@pytest.fixture
+def new_forward():
+    made = []
+
+    def make(nodes, *arguments, **options):
+        made.append(Forward([getattr(each, "url", each) for each in nodes], *arguments, **options))
+        return made[-1].start()
+
+    yield make
+    for each in made:
+        each.close()
 
 
 @pytest.fixture

@@ -1,11 +1,28 @@
 """Receivers that fetch: polls as a worker makes them, and `postoffice forward` as a process."""
 
+import base64
 import signal
 import subprocess
 import tempfile
 from pathlib import Path
 
 from node import BINARY, PATIENCE, SANITIZER_SIGNS, environment, wait_until
+
+SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
+TARGET = "pull://anonymous/hook"
+
+
+def cause(node, publisher):
+    return (node.publisher_state(publisher)["diagnosis"] or {}).get("cause")
+
+
+def metric(node, name):
+    lines = node.get("/metrics").body.decode().splitlines()
+    return float(next(line for line in lines if line.startswith(f"postoffice_{name} ")).split()[1])
+
+
+def delivery(node, message):
+    return node.message(message)["deliveries"][0]
 
 
 def poll(node, results=(), **body):

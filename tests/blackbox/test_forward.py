@@ -11,28 +11,21 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 from node import free_port, run_program, wait_until
-from puller import Forward
+from puller import SECRET, TARGET, cause, delivery, metric
 from receiver import Reply, fail, hang, ok
 from test_feature_level import wait_level
-from test_pull import SECRET, TARGET, cause, delivery, metric, orders  # noqa: F401
 
 
 @pytest.fixture
-def new_forward():
-    made = []
-
-    def make(nodes, *arguments, **options):
-        made.append(Forward([getattr(each, "url", each) for each in nodes], *arguments, **options))
-        return made[-1].start()
-
-    yield make
-    for each in made:
-        each.close()
+def orders(node):
+    wait_level(node)
+    node.topic()
+    return node
 
 
 @pytest.mark.quick
 @pytest.mark.sanitize
-def test_requests_reach_the_service_and_get_a_line_each(orders, receiver, new_forward):  # noqa: F811
+def test_requests_reach_the_service_and_get_a_line_each(orders, receiver, new_forward):
     orders.publisher("pull://anonymous/a%20b?c=d", secret=SECRET)
     orders.publisher("pull://anonymous")
     forward = new_forward([orders], receiver.url, env={"POSTOFFICE_BEARER_TOKEN": "local"})
@@ -49,7 +42,7 @@ def test_requests_reach_the_service_and_get_a_line_each(orders, receiver, new_fo
 
 
 @pytest.mark.sanitize
-def test_without_a_url_it_prints_and_checks_signatures(orders, new_forward):  # noqa: F811
+def test_without_a_url_it_prints_and_checks_signatures(orders, new_forward):
     forward = new_forward([orders], f"--secret={SECRET}")
     forward.wait_output("no publisher names this token")
     orders.publisher(TARGET, secret=SECRET)
@@ -59,7 +52,7 @@ def test_without_a_url_it_prints_and_checks_signatures(orders, new_forward):  # 
 
 
 @pytest.mark.sanitize
-def test_what_the_service_does_is_the_result(orders, receiver, new_forward):  # noqa: F811
+def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
     publisher = orders.publisher(TARGET, guarantee="at_most_once", max_attempts=1)["id"]
     forward = new_forward([orders], receiver.url)
     receiver.behaviour = fail(302, headers={"location": receiver.url}, body=b"moved \xff" * 99999)
@@ -87,7 +80,7 @@ def test_what_the_service_does_is_the_result(orders, receiver, new_forward):  # 
     assert forward.stop() == 0
 
 
-def test_a_stop_finishes_what_it_has(orders, new_receiver, new_forward):  # noqa: F811
+def test_a_stop_finishes_what_it_has(orders, new_receiver, new_forward):
     stopped = threading.Event()
     receiver = new_receiver(lambda _: stopped.wait(60) and Reply())
     publisher = orders.publisher(TARGET)["id"]
@@ -103,7 +96,7 @@ def test_a_stop_finishes_what_it_has(orders, new_receiver, new_forward):  # noqa
     assert receiver.most_in_flight == 3 and not any(each.marked for each in receiver.arrived())
 
 
-def test_with_an_interval_it_drains_and_then_pauses(orders, receiver, new_forward):  # noqa: F811
+def test_with_an_interval_it_drains_and_then_pauses(orders, receiver, new_forward):
     publisher = orders.publisher(TARGET, ordering="strict")["id"]
     ids = orders.publish_many(range(20))
     new_forward([orders], receiver.url, "--interval=1h")

@@ -11,25 +11,9 @@ import pytest
 import openapi
 from cluster import standing_still
 from node import run_program, wait_until
-from puller import fetch, is_marked, message_id, poll, result, settle
+from puller import SECRET, TARGET, cause, fetch, is_marked, message_id, metric, poll, result, settle
 from test_customers import holder, new_token
 from test_feature_level import held_node, wait_level
-
-SECRET = "whsec_" + base64.b64encode(b"s" * 24).decode()
-TARGET = "pull://anonymous/hook"
-
-
-def cause(node, publisher):
-    return (node.publisher_state(publisher)["diagnosis"] or {}).get("cause")
-
-
-def metric(node, name):
-    lines = node.get("/metrics").body.decode().splitlines()
-    return float(next(line for line in lines if line.startswith(f"postoffice_{name} ")).split()[1])
-
-
-def delivery(node, message):
-    return node.message(message)["deliveries"][0]
 
 
 def open_poll(node, **body):
@@ -247,7 +231,8 @@ def test_a_token_gets_only_what_names_it_in_its_topics(admin):
     (request,) = fetch(shop)
     assert request["body"] == '"own"'
     assert poll(stranger, [result(request)])["stale"] == [request["receipt"]]
-    assert poll(shop, [result(request)], wait_seconds=1) == {"data": [], "stale": [], "publishers": 1}
+    answer = poll(shop, [result(request)], wait_seconds=1)
+    assert answer == {"data": [], "stale": [], "publishers": 1}
     assert cause(admin, hidden) == "absent"
     assert admin.delete("/api/tokens/shop").status == 204
     assert shop.post("/api/pull").status == 401

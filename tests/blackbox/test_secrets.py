@@ -94,6 +94,7 @@ def test_no_answer_has_a_secret(node, new_receiver, token_server, authority):
         "createPublisher": {**new, "headers": HEADERS},
         "changePublisher": {"description": "changed"},
         "changeTopic": {"retention_seconds": 100000},
+        "pull": {"wait_seconds": 0},
     }
     allowed = set()
     for operation in operations:
