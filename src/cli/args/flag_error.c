@@ -2,25 +2,15 @@
 
 #include "base/similar.h"
 
-/* Returns the flag that has this name, or the only one that begins with it; otherwise NULL. Appends
- * the flags that begin with it to `candidates`. */
-static const struct flag *find(const struct invocation *invocation, struct slice name,
-                               struct encoder *candidates)
+/* Appends the flags that begin with this name. */
+static void list_candidates(const struct invocation *invocation, struct slice name,
+                            struct encoder *out)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
-    const struct flag *found = NULL;
-    unsigned matches = 0;
-    for (unsigned i = 0; i < count; i++) {
-        if (strncmp(flags[i]->name, (const char *)name.data, name.length) != 0)
-            continue;
-        if (flags[i]->name[name.length] == '\0')
-            return flags[i];
-        encoder_print(candidates, "%s--%s", matches > 0 ? ", " : "", flags[i]->name);
-        matches++;
-        found = flags[i];
-    }
-    return matches == 1 ? found : NULL;
+    for (unsigned i = 0; i < count; i++)
+        if (strncmp(flags[i]->name, (const char *)name.data, name.length) == 0)
+            encoder_print(out, "%s--%s", out->length > 0 ? ", " : "", flags[i]->name);
 }
 
 static const struct flag *find_letter(const struct invocation *invocation, char letter)
@@ -69,13 +59,15 @@ void flag_error(const struct invocation *invocation, char *const *words, int nex
     int shown = (int)strcspn(word, "=");
     const struct flag *flag = NULL;
     if (is_long)
-        flag = find(invocation, text, &candidates);
+        flag = subcommand_flag(invocation->command, text);
     else if (!has_unknown_letter(invocation, word))
         flag = find_letter(invocation, word[strlen(word) - 1]);
     if (flag != NULL && flag->value != NULL)
         usage_error(invocation, "--%s needs a value: --%s=%s", flag->name, flag->name, flag->value);
     if (flag != NULL)
         usage_error(invocation, "--%s takes no value", flag->name);
+    if (is_long)
+        list_candidates(invocation, text, &candidates);
     if (candidates.length > 0)
         usage_error(invocation, "%.*s is ambiguous: %s", shown, word, encoder_text(&candidates));
     encoder_bytes(&name, text);

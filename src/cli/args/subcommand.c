@@ -13,6 +13,28 @@
 
 enum { NAME_COLUMNS = 14 };
 
+const struct flag flag_help = {.name = "help"};
+
+const struct flag *subcommand_flag(const struct subcommand *command, struct slice name)
+{
+    const struct flag *flags[FLAGS_MAX + 1];
+    unsigned count = subcommand_flags(command, flags);
+    flags[count++] = &flag_help;
+    const struct flag *oldest = NULL;
+    bool is_tie = false;
+    for (unsigned i = 0; i < count; i++) {
+        if (strncmp(flags[i]->name, (const char *)name.data, name.length) != 0)
+            continue;
+        if (flags[i]->name[name.length] == '\0')
+            return flags[i];
+        if (oldest != NULL && flags[i]->since > oldest->since)
+            continue;
+        is_tie = oldest != NULL && flags[i]->since == oldest->since;
+        oldest = flags[i];
+    }
+    return is_tie ? NULL : oldest;
+}
+
 const struct subcommand *subcommand_child(const struct subcommand *group, const char *name)
 {
     for (const struct subcommand *const *child = group->children; *child != NULL; child++)

@@ -6,6 +6,8 @@
 #ifndef POSTOFFICE_CLI_SUBCOMMAND_H
 #define POSTOFFICE_CLI_SUBCOMMAND_H
 
+#include "base/slice.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -40,8 +42,9 @@ enum flag_place {
 struct flag {
     const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
-    /* An abbreviation that stays valid although a newer flag begins in the same way; NULL: none. */
-    const char *abbreviation;
+    /* The minor version that added it, if it begins like an older flag: an abbreviation means the
+     * oldest flag that it fits. */
+    uint8_t since;
     enum flag_kind kind;
     const char *value;   /* The placeholder in --help; NULL for a switch. */
     const char *choices; /* The choices, if they are too long for `value`. */
@@ -97,6 +100,12 @@ enum { FLAGS_MAX = 96 }; /* The most flags that one command can have. */
 /* Collects all flags of a command in order, with included and common ones. Returns their number. */
 unsigned subcommand_flags(const struct subcommand *command,
                           const struct flag *ret_flags[FLAGS_MAX]);
+
+extern const struct flag flag_help; /* Every command has it. */
+
+/* Returns the flag that has this name, or else the oldest that begins with it. Returns NULL if there
+ * is none, or several are equally old. */
+const struct flag *subcommand_flag(const struct subcommand *command, struct slice name);
 
 /* Returns the group's command with this name, or NULL. */
 const struct subcommand *subcommand_child(const struct subcommand *group, const char *name);

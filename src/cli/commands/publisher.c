@@ -49,6 +49,7 @@ static int list(struct invocation *invocation)
 
 static const struct flag filter_flags[] = {
     {.name = "topic",
+     .since = 2,
      .letter = 't',
      .kind = FLAG_TEXT,
      .value = "NAME",

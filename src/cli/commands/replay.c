@@ -72,13 +72,13 @@ static int start(struct invocation *invocation)
 
 static const struct flag start_flags[] = {
     {.name = "action",
-     .abbreviation = "a",
      .kind = FLAG_CHOICE,
      .value = "send|discard",
      .place = PLACE_BODY,
      .help = "send: send settled messages again (default). discard: discard undelivered messages"},
     {.include = replay_filters},
     {.name = "apply-filter",
+     .since = 5,
      .kind = FLAG_SWITCH,
      .place = PLACE_BODY,
      .help = "with --state filtered: leave out what the publisher's present filter excludes, as "

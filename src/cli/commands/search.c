@@ -35,6 +35,7 @@ const struct flag search_filters[] = {
      .help = "messages with a delivery whose last error is of this class, such as timeout, connect "
              "or http_5xx"},
     {.name = "status",
+     .since = 2,
      .kind = FLAG_NUMBER,
      .value = "STATUS",
      .place = PLACE_QUERY,
