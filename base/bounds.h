@@ -154,9 +154,10 @@ enum {
     BOUND_SEQUENCE_REQUEST_BYTES = 512 * 1024,
     /* The messages of a link's request. Proxies commonly take a body of 1 MiB. */
     BOUND_LINK_REQUEST_BYTES = 1000 * 1000,
-    /* Links that a centre keeps marks of, four for each token. A mark has some 200 bytes, and at
+    /* Links that a centre keeps marks of, eight for each token. A mark has some 400 bytes, and at
      * most 16 KiB; all are in memory. */
-    BOUND_LINKS = 4096,
+    BOUND_LINKS = 65536,
+    BOUND_LINKS_OLD = 4096, /* Below FEATURE_LEVEL_MANY_SITES. */
     /* Links that one message passes: each adds a name and eight bytes to it. */
     BOUND_LINK_HOPS = 16,
     /* Answers of receivers: kept of the last failure; read in all, headers and body each. */
@@ -225,7 +226,8 @@ enum {
     BOUND_LIST_LIMIT = 1000,
     BOUND_LIST_DEFAULT = 50,
     /* Tokens: each change of one enters all into their table again. */
-    BOUND_TOKENS = 1024,        /* Of the cluster. */
+    BOUND_TOKENS = 8192,        /* Of the cluster. */
+    BOUND_TOKENS_OLD = 1024,    /* Below FEATURE_LEVEL_MANY_SITES. */
     BOUND_TOKENS_OF_FILE = 256, /* Of one node. */
     BOUND_TOKEN_NAME = 64,
     BOUND_TOKEN_TOPICS = 100,

@@ -122,7 +122,8 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
         state_hash_add state_hash_subtract machine_write_deferred command_shares apply_purge
-        attempt_history_leaves_doubt pipeline_admit link_judge link_apply)
+        attempt_history_leaves_doubt pipeline_admit link_judge link_apply
+        link_turns_begin provenance_origin_space)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
 
@@ -170,6 +171,10 @@ endforeach()
 sim_test(script/link --script link --seeds 20)
 foreach(mutant link-repeats link-by-position link-takes-old link-stale-mark)
     sim_mutant(${mutant} 100 --script link)
+endforeach()
+sim_test(script/link_copies --script link_copies --seeds 20)
+foreach(mutant link-shares-ids link-forgets-past link-no-siblings link-no-turns)
+    sim_mutant(${mutant} 200 --script link_copies)
 endforeach()
 sim_test(script/pull --script pull --seeds 20)
 foreach(mutant demand-ignored pull-unasked)

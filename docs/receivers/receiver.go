@@ -39,9 +39,13 @@ func main() {
 		}
 		working.Lock()
 		defer working.Unlock()
-		if delivery := message + " " + r.Header.Get("postoffice-replay"); !seen[delivery] {
+		replay := " " + r.Header.Get("postoffice-replay")
+		// A copy that a link has stored again has another webhook-id, and the same origin id.
+		origin := r.Header.Get("postoffice-origin-id")
+		isCopy := origin != "" && r.Header.Get("postoffice-maybe-duplicate") != "" && seen[origin+replay]
+		if !seen[message+replay] && !isCopy {
 			fmt.Println(string(body)) // Your work goes here.
-			seen[delivery] = true
+			seen[message+replay], seen[origin+replay] = true, true
 		}
 	}
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), http.HandlerFunc(receive)))

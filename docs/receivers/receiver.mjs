@@ -15,10 +15,14 @@ createServer(async (request, response) => {
     const signatures = (request.headers['webhook-signature'] ?? '').split(' ').map((s) => Buffer.from(s))
     const signed = signatures.some((s) => s.length === wanted.length && timingSafeEqual(s, wanted))
     const valid = signed && Math.abs(Date.now() / 1000 - Number(sent)) <= 300
-    const delivery = `${message} ${request.headers['postoffice-replay'] ?? ''}`
-    if (valid && !seen.has(delivery)) {
+    const replay = request.headers['postoffice-replay'] ?? ''
+    const delivery = `${message} ${replay}`
+    // A copy that a link has stored again has another webhook-id, and the same origin id.
+    const origin = `${request.headers['postoffice-origin-id'] ?? message} ${replay}`
+    const isCopy = 'postoffice-maybe-duplicate' in request.headers && seen.has(origin)
+    if (valid && !seen.has(delivery) && !isCopy) {
         console.log(body.toString()) // Your work goes here.
-        seen.add(delivery)
+        seen.add(delivery).add(origin)
     }
     response.writeHead(valid ? 204 : 401).end()
 }).listen(Number(process.env.PORT), '127.0.0.1')

@@ -11,9 +11,13 @@ if (!array_filter($signatures, fn($s) => hash_equals($wanted, $s)) || abs(time()
     exit;
 }
 // Keep this in your database, and write it with your work.
-$seen = sys_get_temp_dir() . '/seen-' . hash('sha256', "$message " . ($_SERVER['HTTP_POSTOFFICE_REPLAY'] ?? ''));
-if (!file_exists($seen)) {
+$seen = fn($id) => sys_get_temp_dir() . '/seen-' . hash('sha256', "$id " . ($_SERVER['HTTP_POSTOFFICE_REPLAY'] ?? ''));
+// A copy that a link has stored again has another webhook-id, and the same origin id.
+$origin = $_SERVER['HTTP_POSTOFFICE_ORIGIN_ID'] ?? $message;
+$isCopy = isset($_SERVER['HTTP_POSTOFFICE_MAYBE_DUPLICATE']) && file_exists($seen($origin));
+if (!file_exists($seen($message)) && !$isCopy) {
     file_put_contents('php://stdout', "$body\n"); // Your work goes here.
-    touch($seen);
+    touch($seen($message));
+    touch($seen($origin));
 }
 http_response_code(204);

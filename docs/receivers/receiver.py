@@ -19,10 +19,13 @@ class Receiver(BaseHTTPRequestHandler):
         signatures = self.headers.get("webhook-signature", "").encode().split()
         signed = any(hmac.compare_digest(s, b"v1," + base64.b64encode(digest)) for s in signatures)
         valid = signed and abs(time.time() - int(sent)) <= 300
-        delivery = (message, self.headers.get("postoffice-replay", ""))
-        if valid and delivery not in seen:
+        replay = self.headers.get("postoffice-replay", "")
+        # A copy that a link has stored again has another webhook-id, and the same origin id.
+        origin = (self.headers.get("postoffice-origin-id", message), replay)
+        is_copy = "postoffice-maybe-duplicate" in self.headers and origin in seen
+        if valid and (message, replay) not in seen and not is_copy:
             print(body.decode(), flush=True)  # Your work goes here.
-            seen.add(delivery)
+            seen.update([(message, replay), origin])
         self.send_response(204 if valid else 401)
         self.end_headers()
 

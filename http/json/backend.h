@@ -517,10 +517,10 @@ struct backend {
     void (*link_take)(void *context, uint64_t ticket, const struct link_arrival *arrival);
     /* Returns the mark of the link that sends this head, or NULL. This and the next borrow until the
      * next turn of the loop. */
-    const struct link_mark *(*link_find)(void *context, struct slice topic,
+    const struct link_mark *(*link_find)(void *context, struct slice topic, struct slice site,
                                          const struct link_head *head);
-    /* Lists all links by topic and site, the newest first, and returns their number. */
-    uint32_t (*links)(void *context, struct arena *arena, const struct link_view **ret_links);
+    /* Lists all links, and returns their number. Those of one site and topic are neighbours. */
+    uint32_t (*links)(void *context, struct arena *arena, struct link_view **ret_links);
     /* Removes the marks of a site. Errors: ERR_NOT_FOUND. */
     void (*link_forget)(void *context, uint64_t ticket, struct slice topic, struct slice site);
 

@@ -32,6 +32,11 @@ static bool last_attempt_failed(const struct publisher_counts *counts)
            counts->last_error.class != ATTEMPT_EXPIRED;
 }
 
+static bool link_is_refused(const struct attempt *error)
+{
+    return error->status == 413 || error->status == 422;
+}
+
 static enum cause cause_of_order(const struct publisher_view *view)
 {
     const struct publisher_counts *counts = &view->counts;
@@ -75,6 +80,10 @@ static enum cause cause_of_backlog(const struct publisher_view *view,
     bool is_late = counts->oldest_undelivered_ms != 0 &&
                    counts->oldest_undelivered_ms + DIAGNOSIS_LATE_MS <= now_ms;
     enum cause order = cause_of_order(view);
+    /* A link's centre refuses a message for good, or not at all. */
+    if (view->publisher.options.type == PUBLISHER_LINK && last_attempt_failed(counts) &&
+        !link_is_refused(&counts->last_error))
+        return CAUSE_FAILING;
     if (order != CAUSE_NONE)
         return order;
     if (last_attempt_failed(counts) && !rejects)
@@ -214,6 +223,10 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
     diagnosis->detail = error->response;
     if (error->class == ATTEMPT_CONNECT && target_is_pulled(options->target))
         diagnosis->advice = "Start the service that the receiver forwards to.";
+    if (options->type == PUBLISHER_LINK && error->status != 0 &&
+        (error->class == ATTEMPT_PROTOCOL || attempt_means(error, MEANS_REJECTED)))
+        diagnosis->advice =
+            "Check the line: a portal or a proxy may answer in place of the centre.";
     if (error->status != 0) {
         print(diagnosis->text, "The target answers %u%s.", error->status, consequence);
     } else if (needs_token && error->class == ATTEMPT_CONNECT && !lacks_descriptors(error)) {

@@ -14,6 +14,8 @@
 /* A body of up to this size, also once inflated, is read in less time than it takes to hand it to a
  * thread. */
 enum { SMALL_BODY_BYTES = 2048 };
+/* A link counts as troubled for so long after a loss. */
+enum { LOSS_SHOWN_MS = 7 * 24 * 3600 * 1000 };
 
 /* ---- Requests of sites ---- */
 
@@ -29,8 +31,8 @@ static void on_stored(struct request *request, const struct backend_result *resu
 {
     const struct backend *backend = request_backend(request);
     const struct receipt *receipt = request->held;
-    const struct link_mark *mark =
-        backend->link_find(backend->context, request->parameter, &receipt->head);
+    const struct link_mark *mark = backend->link_find(backend->context, request->parameter,
+                                                      request->caller.name, &receipt->head);
     if (result->published.behind) {
         request_refuse(request, 409, "link_behind",
                        "This link has brought later messages already.");
@@ -41,6 +43,9 @@ static void on_stored(struct request *request, const struct backend_result *resu
     json_member_u64(&json, "stored", result->published.count);
     json_member_u64(&json, "skipped", receipt->count - result->published.count);
     json_member_u64(&json, "reached", mark == NULL ? 0 : mark->reached);
+    if (mark != NULL && mark->is_whole) /* A restore changes it. */
+        json_member_u64(&json, "centre",
+                        (uint32_t)id_space_of(backend->id_spaces(backend->context), UINT64_MAX));
     if (mark != NULL && mark->lost_upto != 0) {
         json_member_u64(&json, "lost_from", mark->lost_from);
         json_member_u64(&json, "lost_upto", mark->lost_upto);
@@ -151,51 +156,88 @@ void link_take(struct request *request)
 
 /* ---- Lists ---- */
 
+static const char *state_of(const struct link_view *link, uint64_t now_ms)
+{
+    return link->is_earlier ? "earlier" : link_is_silent(link, now_ms) ? "silent" : "active";
+}
+
 static void write_link(struct json_writer *json, const struct link_view *link, uint64_t now_ms)
 {
     const struct link_mark *mark = link->mark;
     char id[2 * sizeof(uint64_t) + 1];
-    snprintf(id, sizeof id, "%016" PRIx64, mark->key.id_space);
+    snprintf(id, sizeof id, "%016" PRIx64, mark->installation);
     json_write_begin(json, '{');
     json_member_text(json, "topic", link->topic);
     json_member_text(json, "site", mark->site);
-    json_member_string(json, "state",
-                       !link->is_newest                  ? "earlier"
-                       : link_is_silent(mark, 0, now_ms) ? "silent"
-                                                         : "active");
+    json_member_string(json, "state", state_of(link, now_ms));
     json_member_string(json, "installation", id);
     json_member_u64(json, "publisher", mark->key.publisher_id);
     json_member_u64(json, "stored", mark->stored);
     json_member_u64(json, "maybe_duplicates", mark->marked);
     json_member_time(json, "first_contact_at", mark->created_ms);
     json_member_time(json, "last_contact_at", mark->contact_ms);
+    json_member_time(json, "loss_at", mark->lacked_ms);
     json_write_end(json, '}');
+}
+
+static int compare_names(struct slice a, struct slice b)
+{
+    int order = memcmp(a.data, b.data, a.length < b.length ? a.length : b.length);
+    return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
+}
+
+/* By topic and site, the newest first. */
+static int compare_links(const void *one, const void *other)
+{
+    const struct link_view *a = one;
+    const struct link_view *b = other;
+    int order = a->topic.data == b->topic.data ? 0 : compare_names(a->topic, b->topic);
+    if (order == 0)
+        order = compare_names(a->mark->site, b->mark->site);
+    return order != 0 ? order
+                      : (a->mark->created_ms < b->mark->created_ms) -
+                            (a->mark->created_ms > b->mark->created_ms);
+}
+
+/* Keeps the links that the request asks for and may see, in their order. Returns their number. */
+static uint32_t select_links(struct request *request, bool troubled, uint64_t now_ms,
+                             struct link_view *links, uint32_t count)
+{
+    struct slice topic = {0};
+    uint32_t kept = 0;
+    (void)query_string_get(&request->query, "topic", &topic);
+    for (const struct link_view *link = links; link < links + count; link++)
+        if ((topic.length == 0 || slice_equal(topic, link->topic)) &&
+            (!troubled || link_is_silent(link, now_ms) ||
+             link->mark->lacked_ms + LOSS_SHOWN_MS > now_ms) &&
+            identity_has_topic(request, link->topic))
+            links[kept++] = *link;
+    if (kept > 1)
+        qsort(links, kept, sizeof *links, compare_links);
+    return kept;
 }
 
 /* The cursor counts links, so one that comes or goes between two pages shifts the others. */
 void link_list(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    const struct link_view *links;
+    struct link_view *links;
     struct backend_page page;
-    struct slice topic = {0};
-    if (!request_page(request, 'k', &page))
+    struct problem problem = {0};
+    struct slice troubled = {0};
+    if (query_string_get(&request->query, "troubled", &troubled) && !slice_is(troubled, "true") &&
+        !slice_is(troubled, "false"))
+        problem_parameter(&problem, "troubled", PROBLEM_INVALID);
+    if (request_failed(request, &problem) || !request_page(request, 'k', &page))
         return;
-    uint32_t count = backend->links(backend->context, &request->arena, &links);
-    uint32_t left = page.limit - 1;
-    uint32_t at = page.after_id;
     uint64_t now_ms = clock_wall_ms();
-    (void)query_string_get(&request->query, "topic", &topic);
+    uint32_t count = backend->links(backend->context, &request->arena, &links);
+    count = select_links(request, slice_is(troubled, "true"), now_ms, links, count);
+    uint32_t at = page.after_id;
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
-    for (; at < count; at++) {
-        if ((topic.length > 0 && !slice_equal(topic, links[at].topic)) ||
-            !identity_has_topic(request, links[at].topic))
-            continue;
-        if (left-- == 0)
-            break;
+    for (; at < count && at - page.after_id < page.limit - 1; at++)
         write_link(&json, &links[at], now_ms);
-    }
     request_page_end(request, &json, 'k', at < count ? at : 0);
 }
 

@@ -166,7 +166,7 @@ static void on_metrics(struct request *request, const struct backend_result *res
     backend->status(backend->context, &status);
     metrics_write_members(&request->answer, &status);
     metrics_write_topics(&request->answer, result->publishers.metrics);
-    const struct link_view *links;
+    struct link_view *links;
     uint32_t link_count = backend->links(backend->context, &request->arena, &links);
     metrics_write_links(&request->answer, links, link_count, clock_wall_ms());
     metrics_write_publishers(&request->answer, result, clock_wall_ms());

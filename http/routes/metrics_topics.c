@@ -28,14 +28,24 @@ void metrics_write_topics(struct encoder *out, const struct backend_metrics *met
             write_series(out, "limit_bytes", &topics[i], topics[i].options.max_backlog_bytes);
 }
 
-/* A token's name needs no escapes either. */
-static void write_link(struct encoder *out, const char *name, const struct link_view *link,
-                       uint64_t value)
+/* Writes one series for the links of a site to a topic: whether one is silent, or their last contact.
+ * A token's name needs no escapes either. */
+static void write_sites(struct encoder *out, bool of_silence, const struct link_view *links,
+                        uint32_t count, uint64_t now_ms)
 {
-    if (link->is_newest)
-        encoder_print(out, "postoffice_link_%s{topic=\"%.*s\",site=\"%.*s\"} %" PRIu64 "\n", name,
+    uint64_t most = 0;
+    for (const struct link_view *link = links; link < links + count; link++) {
+        uint64_t value = of_silence ? link_is_silent(link, now_ms) : link->mark->contact_ms / 1000;
+        most = value > most ? value : most;
+        if (link + 1 < links + count && link[1].site_hash == link->site_hash &&
+            link[1].mark->key.topic_id == link->mark->key.topic_id)
+            continue;
+        encoder_print(out, "postoffice_link_%s{topic=\"%.*s\",site=\"%.*s\"} %" PRIu64 "\n",
+                      of_silence ? "silent" : "last_contact_timestamp_seconds",
                       (int)link->topic.length, (const char *)link->topic.data,
-                      (int)link->mark->site.length, (const char *)link->mark->site.data, value);
+                      (int)link->mark->site.length, (const char *)link->mark->site.data, most);
+        most = 0;
+    }
 }
 
 void metrics_write_links(struct encoder *out, const struct link_view *links, uint32_t count,
@@ -44,12 +54,9 @@ void metrics_write_links(struct encoder *out, const struct link_view *links, uin
     encoder_print(out, "# HELP postoffice_link_last_contact_timestamp_seconds When the site last "
                        "reached the topic.\n"
                        "# TYPE postoffice_link_last_contact_timestamp_seconds gauge\n");
-    for (uint32_t i = 0; i < count; i++)
-        write_link(out, "last_contact_timestamp_seconds", &links[i],
-                   links[i].mark->contact_ms / 1000);
-    encoder_print(out, "# HELP postoffice_link_silent 1 if that is longer ago than ten times the "
-                       "site's retry_max_seconds.\n"
+    write_sites(out, false, links, count, now_ms);
+    encoder_print(out, "# HELP postoffice_link_silent 1 if a link of the site to the topic has "
+                       "missed its reports.\n"
                        "# TYPE postoffice_link_silent gauge\n");
-    for (uint32_t i = 0; i < count; i++)
-        write_link(out, "silent", &links[i], link_is_silent(links[i].mark, 0, now_ms));
+    write_sites(out, true, links, count, now_ms);
 }

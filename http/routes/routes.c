@@ -40,7 +40,8 @@ const struct route http_routes[] = {
 
     {"POST", "/api/topics/{name}/link", link_take, "", 0, true, RIGHT_PUBLISH, SCOPE_TOPIC},
     {"DELETE", "/api/topics/{name}/link", link_forget, "site", 0, true, RIGHT_OPERATE, SCOPE_TOPIC},
-    {"GET", "/api/links", link_list, "topic,limit,cursor", 0, true, RIGHT_READ, SCOPE_HANDLER},
+    {"GET", "/api/links", link_list, "topic,troubled,limit,cursor", 0, true, RIGHT_READ,
+     SCOPE_HANDLER},
 
     {"POST", "/api/topics", topic_create, "", ROUTE_JSON, true, RIGHT_OPERATE, SCOPE_HANDLER},
     {"GET", "/api/topics", topic_list, "limit,cursor,consistency", 0, true, RIGHT_WATCH,

@@ -33,7 +33,7 @@ slow_weather() {
 beside_released() {
     POSTOFFICE_RELEASED=$(scripts/released) || return
     export POSTOFFICE_RELEASED
-    black_box release 1 tests/blackbox/test_{released,aged_data}.py
+    black_box release 1 tests/blackbox/test_{released,link_released,aged_data}.py
 }
 
 slow_released() {

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { PLACES = 4096 };
+enum { PLACES = 32768 };
 static_assert(PLACES >= 2 * (BOUND_TOKENS + BOUND_TOKENS_OF_FILE),
               "at least half of the table stays free");
 

@@ -60,6 +60,7 @@ void service_free(struct service *service)
         return;
     service_edits_free(service);
     service_batches_free(service);
+    link_turns_close(&service->link_turns);
     service_token_waits_free(service);
     free(service);
 }

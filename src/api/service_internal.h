@@ -8,6 +8,7 @@
 #include "search_throttle.h"
 #include "service.h"
 #include "src/replication/sync_time.h"
+#include "storage/query/link_intake.h"
 #include "storage/search/search.h"
 
 /* A customer's test in progress. Customers get half of those that can run at once. */
@@ -34,7 +35,9 @@ struct service {
     LIST_HEAD(, token_wait) token_waits; /* service_token.c */
     TAILQ_HEAD(, service_edit) edits;    /* In flight or waiting, in order. */
     LIST_HEAD(, service_batch) batches;  /* In flight. */
-    struct writer_statistics writer;     /* Cached; see service_statistics(). */
+    struct link_turns link_turns;
+    uint64_t links_full_ms;          /* When a link was last refused aloud. */
+    struct writer_statistics writer; /* Cached; see service_statistics(). */
     uint64_t writer_ms;
     uint64_t started_ms;            /* Wall-clock time. */
     uint64_t certificate_expires_s; /* It is that of the API. */
@@ -166,9 +169,9 @@ void service_batches_free(struct service *service);
 
 /* service_link.c */
 void service_link_take(void *context, uint64_t ticket, const struct link_arrival *arrival);
-const struct link_mark *service_link_find(void *context, struct slice topic,
+const struct link_mark *service_link_find(void *context, struct slice topic, struct slice site,
                                           const struct link_head *head);
-uint32_t service_links(void *context, struct arena *arena, const struct link_view **ret_links);
+uint32_t service_links(void *context, struct arena *arena, struct link_view **ret_links);
 void service_link_forget(void *context, uint64_t ticket, struct slice topic, struct slice site);
 
 /* service_pull.c */

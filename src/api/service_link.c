@@ -1,21 +1,18 @@
-/* The centre's side of links (storage/query/link_book.h). */
+/* The centre's side of links (storage/query/link_intake.h). */
 #include "service_internal.h"
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "storage/model/feature_level.h"
+#include "storage/query/link_echo.h"
+
+#include <assert.h>
 
 /* With fewer links, a sync for each request costs little. */
 enum { MANY_LINKS = 32 };
+enum { FULL_REPEAT_MS = 60 * 1000 };
 
 /* ---- Requests of sites ---- */
-
-static void propose_forget(struct service *service, const struct link_mark *mark)
-{
-    struct encoder *out = proposer_begin(service->parts.proposer);
-    size_t begun = command_begin(out, COMMAND_LINK_FORGET, clock_wall_ms());
-    link_key_encode(out, &mark->key);
-    command_end(out, begun);
-}
 
 /* Answers through the read queue: done() must not run before the operation returns. */
 static void answer_unstored(struct service *service, uint64_t ticket, bool behind)
@@ -25,100 +22,229 @@ static void answer_unstored(struct service *service, uint64_t ticket, bool behin
     reads_return(service->parts.reads, &read->job);
 }
 
+static const char came_first[] = "another request of this link came first";
+
 static void on_taken(void *context, uint64_t ticket, int code, uint64_t index,
                      const struct command_result *result)
 {
+    struct service *service = context;
+    link_turns_end(&service->link_turns, ticket);
     if (code == 0 && result->code == ERR_STALE)
-        service_answer(
-            context, &(struct backend_result){.ticket = ticket,
-                                              .code = ERR_BUSY,
-                                              .detail = "another request of this link came first"});
+        service_answer(service, &(struct backend_result){
+                                    .ticket = ticket, .code = ERR_BUSY, .detail = came_first});
     else
-        service_on_published(context, ticket, code, index, result);
+        service_on_published(service, ticket, code, index, result);
 }
 
 static void propose(struct service *service, uint64_t ticket, uint32_t topic_id,
-                    const struct link_arrival *arrival, struct slice command)
+                    const struct link_arrival *arrival, struct slice commands)
 {
-    const struct link_key key = {topic_id, arrival->head.id_space, arrival->head.publisher_id};
-    const struct link_book *book = catalog_links(service->parts.catalog);
-    const struct link_mark *victim = link_book_victim(book, &key, arrival->site);
     struct proposer *proposer = service->parts.proposer;
     struct command proposed;
-    if (victim != NULL) {
-        propose_forget(service, victim);
-        proposer_end(proposer, NULL, NULL, 0);
-    }
     for (uint32_t i = 0; i < arrival->count; i++)
         service->published_bytes += arrival->lines[i].message.payload.length;
     leadership_release_due(service->parts.leadership, topic_id, clock_wall_ms());
-    proposer_add(proposer, command, on_taken, service, ticket);
-    if (book->count >= MANY_LINKS)
+    proposer_add(proposer, commands, on_taken, service, ticket);
+    if (catalog_links(service->parts.catalog)->count >= MANY_LINKS)
         proposer_let_wait(proposer);
     else if (proposer_can_grant_early(proposer, &proposed))
         leadership_grant_early(service->parts.leadership, &proposed, clock_wall_ms());
 }
 
-/* Returns whether the site's topic cannot be told from this one. All its lines would be skipped, as
- * messages that come back. */
-static bool is_from_itself(const struct link_arrival *arrival, const struct id_spaces *spaces)
+static void refuse(struct service *service, uint64_t ticket, int code, const char *detail)
 {
-    uint64_t place = provenance_place(id_space_of(spaces, UINT64_MAX), arrival->topic);
-    struct slice via = arrival->count == 0 ? slice_of(NULL, 0) : arrival->lines[0].provenance.via;
-    return via.length > 0 && get_u64(via.data + via.length - sizeof place) == place;
+    service->refused += code != ERR_NOT_FOUND;
+    service_refuse(service, ticket, code, NULL, detail);
 }
 
-void service_link_take(void *context, uint64_t ticket, const struct link_arrival *arrival)
+/* Returns the detail for the site. */
+static const char *tell_full(struct service *service, const struct link_arrival *arrival,
+                             uint32_t topic_id, const struct link_centre *centre)
 {
-    struct service *service = context;
-    const struct catalog *catalog = service->parts.catalog;
-    const struct cluster_identity *identity = catalog_identity(catalog);
-    const struct topic *topic = catalog_topic_named(catalog, arrival->topic);
-    struct encoder command = {0};
+    static_assert(BOUND_LINKS == 65536 && BOUND_LINKS_OLD == 4096, "as the texts say");
+    if (centre->now_ms - service->links_full_ms >= FULL_REPEAT_MS) {
+        service->links_full_ms = centre->now_ms;
+        LOG_WARN("link", "refusing a new link: too many are known; use `postoffice link forget`",
+                 FIELD_SLICE("site", arrival->site), FIELD_SLICE("topic", arrival->topic));
+        notices_links_full(service->parts.notices, topic_id, centre->now_ms);
+    }
+    return centre->level >= FEATURE_LEVEL_MANY_SITES
+               ? "The centre has 65536 links, and takes no more: forget closed sites there."
+               : "The centre has 4096 links, and takes no more below feature level 6.";
+}
+
+static void judge(struct service *service, uint64_t ticket, uint32_t topic_id,
+                  const struct link_arrival *arrival)
+{
+    const struct cluster_identity *identity = catalog_identity(service->parts.catalog);
+    const struct link_book *book = catalog_links(service->parts.catalog);
+    const struct link_key key =
+        link_intake_key(book, identity->level, topic_id, &arrival->head, arrival->site);
+    struct link_centre centre = {.spaces = &identity->id_spaces,
+                                 .level = identity->level,
+                                 .restored_ms = identity->restored_ms,
+                                 .now_ms = clock_wall_ms()};
+    struct encoder commands = {0};
+    const char *detail = NULL;
+    centre.log_ms = proposer_log_ms(service->parts.proposer, centre.now_ms);
+    int rc = link_intake(book, &key, arrival, &centre, &commands);
+    if (rc == ERR_NO_SPACE)
+        detail = tell_full(service, arrival, topic_id, &centre);
+    if (rc == 0)
+        rc = service_publish_check(service, commands.length, &detail);
+    if (rc == 0 && !link_turns_begin(&service->link_turns, book, &key, &arrival->head, ticket)) {
+        rc = ERR_BUSY;
+        detail = came_first;
+    }
+    if (rc == 0)
+        propose(service, ticket, topic_id, arrival, encoder_slice(&commands));
+    else if (rc == ERR_STALE)
+        answer_unstored(service, ticket, true);
+    else
+        refuse(service, ticket, rc, detail);
+    encoder_close(&commands);
+}
+
+static uint64_t own_place(const struct service *service, const struct link_arrival *arrival)
+{
+    const struct id_spaces *spaces = &catalog_identity(service->parts.catalog)->id_spaces;
+    return provenance_place(id_space_of(spaces, UINT64_MAX), arrival->topic);
+}
+
+/* Returns whether the site's topic cannot be told from this one. */
+static bool is_from_itself(const struct link_arrival *arrival, uint64_t place)
+{
+    struct slice via = arrival->count == 0 ? slice_of(NULL, 0) : arrival->lines[0].provenance.via;
+    if (via.length > 0)
+        via = slice_of(via.data + via.length - sizeof place, sizeof place);
+    return provenance_next_visit(&via, place, &(uint32_t){0});
+}
+
+/* Returns the topic, or answers with an error and returns NULL. */
+static const struct topic *check(struct service *service, uint64_t ticket,
+                                 const struct link_arrival *arrival)
+{
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, arrival->topic);
     const char *detail;
     int rc = service_publish_check(service, 0, &detail);
-    if (rc == 0 && identity->level < FEATURE_LEVEL_LINKS) {
+    if (rc == 0 && catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_LINKS) {
         rc = service_level_code(service);
         detail = FEATURE_LEVEL_NEEDED("A link", 5, "0.4.0");
     }
     if (rc == 0 && topic == NULL)
         rc = ERR_NOT_FOUND;
-    if (rc == 0 && is_from_itself(arrival, &identity->id_spaces)) {
+    if (rc == 0 && is_from_itself(arrival, own_place(service, arrival))) {
         rc = ERR_CONFLICT;
         detail = "The site is this cluster, or one has a copy of the other's data directory. Give "
                  "one of them an empty directory, or one that `postoffice restore` has made.";
     }
-    bool stores = rc == 0 && !arrival->head.test &&
-                  link_book_command(catalog_links(catalog), topic->id, arrival,
-                                    &identity->id_spaces, clock_wall_ms(), &command);
-    if (stores)
-        rc = service_publish_check(service, command.length, &detail);
-    service->refused += rc != 0 && rc != ERR_NOT_FOUND;
     if (rc != 0)
-        service_refuse(service, ticket, rc, NULL, detail);
-    else if (stores)
-        propose(service, ticket, topic->id, arrival, encoder_slice(&command));
-    else
-        answer_unstored(service, ticket, !arrival->head.test);
-    encoder_close(&command);
+        refuse(service, ticket, rc, detail);
+    return rc == 0 ? topic : NULL;
 }
 
-const struct link_mark *service_link_find(void *context, struct slice name,
+/* ---- Messages that come back ---- */
+
+/* A copy of a request, while the store is searched for its messages. */
+struct echoes {
+    struct link_arrival arrival;
+    uint32_t topic_id;
+    uint64_t place;
+    struct link_line lines[];
+};
+
+static int run_echoes(struct service_read *read, struct view *view, struct error *error)
+{
+    struct echoes *echoes = read->data;
+    return query_link_echoes(view, echoes->topic_id, echoes->place, echoes->lines,
+                             echoes->arrival.count, error);
+}
+
+static bool on_echoes(struct service_read *read)
+{
+    const struct echoes *echoes = read->data;
+    if (read->result.code != 0)
+        return false;
+    const struct topic *topic = check(read->service, read->ticket, &echoes->arrival);
+    if (topic != NULL)
+        judge(read->service, read->ticket, topic->id, &echoes->arrival);
+    return true;
+}
+
+static void keep_line(struct link_line *line, struct arena *arena)
+{
+    struct encoder record = {0};
+    message_encode(&record, &line->message);
+    struct slice kept = arena_copy(arena, encoder_slice(&record));
+    encoder_close(&record);
+    /* Both were decoded before. */
+    (void)message_next(&kept, &line->message);
+    (void)message_provenance(&line->message, &line->provenance);
+}
+
+static void find_echoes(struct service *service, uint64_t ticket, uint32_t topic_id,
+                        const struct link_arrival *arrival)
+{
+    struct service_read *read = service_read_new(service, ticket, run_echoes);
+    struct echoes *echoes = memory_new(sizeof *echoes + arrival->count * sizeof *echoes->lines);
+    *echoes = (struct echoes){*arrival, topic_id, own_place(service, arrival)};
+    echoes->arrival.lines = echoes->lines;
+    echoes->arrival.topic = arena_copy(&read->kept, arrival->topic);
+    echoes->arrival.site = arena_copy(&read->kept, arrival->site);
+    for (uint32_t i = 0; i < arrival->count; i++) {
+        echoes->lines[i] = arrival->lines[i];
+        keep_line(&echoes->lines[i], &read->kept);
+    }
+    read->data = echoes;
+    read->then = on_echoes;
+    service_read_submit(read, BACKEND_LINEARIZABLE);
+}
+
+static bool has_echoes(const struct link_arrival *arrival, uint64_t place)
+{
+    for (uint32_t i = 0; i < arrival->count; i++)
+        if (provenance_has_left(&arrival->lines[i].provenance, place))
+            return true;
+    return false;
+}
+
+/* ---- Operations ---- */
+
+void service_link_take(void *context, uint64_t ticket, const struct link_arrival *arrival)
+{
+    struct service *service = context;
+    const struct topic *topic = check(service, ticket, arrival);
+    if (topic == NULL)
+        return;
+    if (arrival->head.test)
+        answer_unstored(service, ticket, false);
+    else if (has_echoes(arrival, own_place(service, arrival)))
+        find_echoes(service, ticket, topic->id, arrival);
+    else
+        judge(service, ticket, topic->id, arrival);
+}
+
+const struct link_mark *service_link_find(void *context, struct slice name, struct slice site,
                                           const struct link_head *head)
 {
     const struct catalog *catalog = ((struct service *)context)->parts.catalog;
     const struct topic *topic = catalog_topic_named(catalog, name);
-    return topic == NULL
-               ? NULL
-               : link_book_find(catalog_links(catalog),
-                                &(struct link_key){topic->id, head->id_space, head->publisher_id});
+    if (topic == NULL)
+        return NULL;
+    const struct link_key key = link_intake_key(
+        catalog_links(catalog), catalog_identity(catalog)->level, topic->id, head, site);
+    return link_book_find(catalog_links(catalog), &key);
 }
 
-/* ---- Lists ---- */
-
-uint32_t service_links(void *context, struct arena *arena, const struct link_view **ret_links)
+uint32_t service_links(void *context, struct arena *arena, struct link_view **ret_links)
 {
-    return catalog_list_links(((struct service *)context)->parts.catalog, arena, ret_links);
+    return catalog_list_links(((struct service *)context)->parts.catalog, 0, arena, ret_links);
+}
+
+static void propose_forget(struct service *service, const struct link_mark *mark)
+{
+    command_link_forget_encode(proposer_begin(service->parts.proposer), clock_wall_ms(),
+                               &mark->key);
 }
 
 static void on_forgotten(void *context, uint64_t ticket, int code, uint64_t index,

@@ -17,8 +17,7 @@
 
 enum { MEMBERS_WAIT_MS = 3000, REMOVALS_A_SECOND = 64 };
 
-#define TOKENS "1024"
-static_assert(BOUND_TOKENS == 1024, "a detail tells it in words");
+static_assert(BOUND_TOKENS == 8192 && BOUND_TOKENS_OLD == 1024, "details tell it in words");
 
 /* A change that is applied here and not answered yet. */
 struct token_wait {
@@ -116,8 +115,11 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
     struct token_wait *wait = context;
     (void)ticket;
     if (code == 0 && result->code == ERR_BUSY)
-        fail(wait, ERR_CONFLICT, NULL,
-             "The cluster keeps at most " TOKENS " tokens: revoke one first.");
+        fail(
+            wait, ERR_CONFLICT, NULL,
+            catalog_identity(wait->service->parts.catalog)->level >= FEATURE_LEVEL_MANY_SITES
+                ? "The cluster keeps at most 8192 tokens: revoke one first."
+                : "The cluster keeps at most 1024 tokens below feature level 6: revoke one first.");
     else if (code != 0 || result->code != 0)
         fail(wait, code != 0 ? code : result->code,
              code == 0 && result->code == ERR_EXISTS ? "name" : NULL, NULL);

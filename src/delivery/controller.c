@@ -303,6 +303,13 @@ enum verdict controller_judge(struct controller *controller,
     return controller->verdict;
 }
 
+void controller_probe_failed(struct controller *controller, const struct publisher_options *options,
+                             const struct attempt *attempt, uint64_t random, uint64_t now_ms)
+{
+    struct breaker_options limits = breaker_options_of(options);
+    breaker_failed(&controller->breaker, &limits, attempt, true, random, now_ms);
+}
+
 /* ---- Life ---- */
 
 void controller_init(struct controller *controller, const struct circuit *circuit,

@@ -87,6 +87,10 @@ enum verdict controller_judge(struct controller *controller,
                               const struct controller_message *message,
                               const struct target_result *result, uint64_t random, uint64_t now_ms);
 
+/* Takes the failure of a request without messages, for which only the target can be to blame. */
+void controller_probe_failed(struct controller *controller, const struct publisher_options *options,
+                             const struct attempt *attempt, uint64_t random, uint64_t now_ms);
+
 /* Returns whether the target says "not this one" in so many words. */
 bool controller_is_rejection(const struct target_result *result);
 

@@ -261,6 +261,8 @@ void leadership_run(struct leadership *leadership, uint64_t now_ms)
 {
     leadership->restrictions.sequences =
         catalog_identity(leadership->catalog)->level >= FEATURE_LEVEL_SEQUENCES;
+    leadership->restrictions.origins =
+        catalog_identity(leadership->catalog)->level >= FEATURE_LEVEL_ORIGINS;
     if (leadership->phase == PHASE_RUNNING)
         scheduler_run(leadership->scheduler, now_ms);
 }

@@ -127,6 +127,7 @@ struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed)
     pipeline->random = (seed ^ view->publisher.id * 0x9E3779B97F4A7C15u) | 1u;
     controller_init(&pipeline->controller, &view->circuit, view->last_delivered_ms);
     pipeline->outage.is_inherited = pipeline_in_outage(pipeline);
+    pipeline->link.probe.is_needed = pipeline_is_link(pipeline) && pipeline_in_outage(pipeline);
     limit_rate(pipeline, 0);
     set_counts(pipeline, view);
     for (uint32_t i = 0; i < view->open_count; i++)
@@ -258,6 +259,7 @@ void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms)
     pipeline->throttle.changed |= pipeline->throttle.until_ms > now_ms;
     pipeline->throttle.until_ms = 0;
     controller_forget_limits(&pipeline->controller, &pipeline->options);
+    link_try_now(pipeline);
     pipeline_replan(pipeline, now_ms);
 }
 
@@ -302,7 +304,7 @@ void pipeline_update(struct pipeline *pipeline, const struct publisher_options *
     if (new_target)
         set_target(pipeline, now_ms);
     if (new_plans) /* An idle link shows its centre the new token. */
-        pipeline->link.sent_ms = 0;
+        link_try_now(pipeline);
     if (new_plans)
         pipeline_replan(pipeline, now_ms);
     if (new_ordering || options->ordering != ORDERING_NONE)
@@ -434,7 +436,8 @@ static void send_next(struct pipeline *pipeline, uint64_t now_ms, struct deliver
                                        .fresh = slot->repeated,
                                        .follows = slot->follows,
                                        .rest = pipeline->request.rest,
-                                       .link = &pipeline->link.head};
+                                       .link = &pipeline->link.head,
+                                       .patience = pipeline->link.probe.patience};
 }
 
 bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)

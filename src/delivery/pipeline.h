@@ -68,6 +68,13 @@ struct link_loss {
     uint64_t upto;
 };
 
+/* What a link has learned that concerns the other links to its centre. */
+enum link_news {
+    NEWS_NONE,
+    NEWS_BACK,     /* It answers again after an outage. */
+    NEWS_RESTORED, /* It has another id space. */
+};
+
 /* Everything to do after a step, in this order. Arrays belong to the pipeline and are valid until
  * its next call. A count of 0 means nothing. */
 struct pipeline_effects {
@@ -88,6 +95,7 @@ struct pipeline_effects {
     bool grant_expires;
     bool *unpark_expires;
     const struct link_loss *replay; /* Its delivered messages are to be replayed; NULL: none. */
+    enum link_news news;
     /* These two are not answered. */
     const struct command_circuit *circuit; /* NULL: no change. */
     const char *pause_reason;              /* NULL: no pause. */
@@ -127,6 +135,7 @@ struct restrictions {
     const struct clock_leaps *leaps; /* NULL: there are none. */
     /* Every member can take over several open messages of one key (pipeline_sequence.c). */
     bool sequences;
+    bool origins; /* The cluster has FEATURE_LEVEL_ORIGINS. */
 };
 
 static inline bool restrictions_trust_clock(const struct restrictions *restrictions,
@@ -181,6 +190,13 @@ void pipeline_pause(struct pipeline *pipeline, bool paused);
 /* Ends all waits, because a user knows better or the clock was set far back: the next probe of an
  * outage, retries and the end of Retry-After are due now, and the pace is forgotten. */
 void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms);
+/* Returns whether it is a link whose idle beats count against those of all links. */
+bool pipeline_shares_beats(const struct pipeline *pipeline);
+/* Makes the time between them so many times as long. Returns whether that is shorter than
+ * before. */
+bool pipeline_share_beats(struct pipeline *pipeline, uint32_t share);
+/* Lets an idle link beat now, if another one's news concerns it. */
+void pipeline_rouse(struct pipeline *pipeline, enum link_news news);
 /* A user retried, discarded or replayed messages of this publisher. Their state in memory may be
  * wrong. */
 void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms);

@@ -96,7 +96,7 @@ void pipeline_applied(struct pipeline *pipeline, enum pipeline_command command, 
         batch_settled(pipeline, batch, now_ms);
         break;
     case PIPELINE_REPLAY:
-        link_replay_applied(pipeline, code);
+        link_replay_applied(pipeline, code, count > 0);
         break;
     case PIPELINE_UNANSWERED:
         break;

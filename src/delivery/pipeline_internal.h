@@ -120,6 +120,16 @@ struct unparking {
     struct parked_read parked_reads[PARKED_KEYS];
 };
 
+/* What a link has learned from failures since its last success. */
+struct link_probe {
+    bool is_needed;      /* Messages wait until a beat is answered. */
+    uint64_t beat_ms;    /* Of the next beat; 0: as usual. */
+    uint32_t patience;   /* The time-out is doubled so often. */
+    uint64_t refused_ms; /* The centre has refused messages then, although it answers beats. ... */
+    uint32_t refusals;   /* ... They wait for so many times retry_max_seconds, ... */
+    uint64_t payload_ms; /* ... which is until then. */
+};
+
 struct pipeline {
     uint32_t id;
     struct publisher_options options;
@@ -187,6 +197,11 @@ struct pipeline {
         enum { BEAT_NONE, BEAT_DUE, BEAT_SENT } beat;
         enum { REPLAY_NONE, REPLAY_DUE, REPLAY_PROPOSED } replay;
         struct link_loss loss;
+        bool lacks;      /* Some of the loss cannot be replayed. */
+        uint64_t centre; /* As in its last answer. */
+        uint32_t share;  /* pipeline_share_beats() */
+        enum link_news news;
+        struct link_probe probe;
     } link;
     struct {
         uint64_t sweep_ms; /* While the publisher is held, nothing expires before. */
@@ -358,10 +373,20 @@ bool link_is_busy(const struct pipeline *pipeline);
 void link_begin_request(struct pipeline *pipeline, const struct slot *first, uint64_t now_ms);
 /* Fills in the beat that is due. */
 void link_send_beat(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send);
-/* Notes the result for a slot, or (NULL) for a beat. */
+void link_beat_ended(struct pipeline *pipeline, const struct target_result *result,
+                     uint64_t now_ms);
+/* Note the result for a slot, before and after the controller has judged it. */
 void link_take_result(struct pipeline *pipeline, const struct slot *slot,
                       const struct target_result *result);
-void link_replay_applied(struct pipeline *pipeline, int code);
+void link_request_judged(struct pipeline *pipeline, const struct target_result *result,
+                         uint64_t now_ms);
+void link_replay_applied(struct pipeline *pipeline, int code, bool lacks);
+/* Returns a time in the future while messages wait for the answer to a beat; else 0. */
+uint64_t link_held_until_ms(const struct pipeline *pipeline, uint64_t now_ms);
+/* Returns how long Retry-After may hold this publisher. Nobody is at a site to end a long wait. */
+uint64_t link_hold_ms_max(const struct pipeline *pipeline);
+/* Ends the link's own waits: it sends its messages, or a beat. */
+void link_try_now(struct pipeline *pipeline);
 /* Forgets what the old target has said. */
 void link_reset(struct pipeline *pipeline);
 

@@ -14,8 +14,8 @@
  *                                   held back: retried later; uses no attempt
  *
  * Of ordered messages that share a request only the first uses an attempt, and waits for a backoff.
- * Retry-After also holds the whole publisher, unless the message waits alone, and 410 pauses it.
- * The result of a request to a
+ * Retry-After also holds the whole publisher, unless the message waits alone, and 410 pauses it,
+ * unless it is a link. The result of a request to a
  * replaced target counts only for the message, which is then retried at once. */
 #include "pipeline_internal.h"
 
@@ -100,12 +100,15 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
     enum verdict verdict = controller_judge(&pipeline->controller, &pipeline->options, &message,
                                             result, random_next(&pipeline->random), now_ms);
     outage_note(pipeline, slot, result->attempt, was_open, now_ms);
+    if (pipeline_is_link(pipeline))
+        link_request_judged(pipeline, result, now_ms);
     if (verdict == VERDICT_SLOWER)
         throttled_rate_note(&pipeline->throttled, now_ms);
     if (result->hold_until_ms > now_ms && !pipeline->controller.waits_alone)
         hold_publisher(pipeline, result->hold_until_ms);
     if (verdict != VERDICT_DELIVERED && result->attempt->status == 410 &&
-        result->fault != FAULT_OF_MESSAGE && pipeline->run == PIPELINE_RUNNING)
+        !pipeline_is_link(pipeline) && result->fault != FAULT_OF_MESSAGE &&
+        pipeline->run == PIPELINE_RUNNING)
         pipeline->run = PIPELINE_GONE;
     return verdict;
 }
@@ -241,7 +244,7 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
         return false;
     }
     if (result->token == PIPELINE_BEAT_TOKEN) {
-        link_take_result(pipeline, NULL, result);
+        link_beat_ended(pipeline, result, now_ms);
         return false;
     }
     if (slot == NULL || slot->state != SLOT_SENDING)
@@ -277,8 +280,8 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
         pipeline->metrics->outcomes[attempt->class]++;
     histogram_add(&pipeline->metrics->delivery, attempt->duration_ms);
     struct target_result bounded = *result;
-    if (bounded.hold_until_ms > now_ms + THROTTLE_MS_MAX)
-        bounded.hold_until_ms = now_ms + THROTTLE_MS_MAX;
+    if (bounded.hold_until_ms > now_ms + link_hold_ms_max(pipeline))
+        bounded.hold_until_ms = now_ms + link_hold_ms_max(pipeline);
     decide(pipeline, slot, stale ? NULL : &bounded, now_ms);
     return true;
 }
@@ -322,6 +325,13 @@ static void expire(struct pipeline *pipeline, struct slot *slot, uint64_t now_ms
     pipeline->metrics->outcomes[ATTEMPT_EXPIRED]++;
 }
 
+/* A user who retries or replays it has decided. */
+static bool may_be_repeated_by_link(const struct slot *slot)
+{
+    return slot->budget_from == 0 && slot->replay_id == 0 &&
+           message_may_be_duplicate(&slot->shared->message);
+}
+
 void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct slot *slot;
@@ -336,6 +346,9 @@ void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)
                    "not sent under at_most_once: it may have arrived in an earlier attempt, or "
                    "before a recover or restore",
                    now_ms);
+        else if (pipeline->options.guarantee == AT_MOST_ONCE && may_be_repeated_by_link(slot))
+            settle(pipeline, slot, DELIVERY_AMBIGUOUS, ATTEMPT_PROTOCOL,
+                   "not sent under at_most_once: a link may have brought it before", now_ms);
         else if (pipeline_has_expired(pipeline, slot, now_ms))
             expire(pipeline, slot, now_ms);
     }

@@ -52,6 +52,8 @@ static uint64_t held_until_ms(struct pipeline *pipeline, uint64_t now_ms)
 {
     uint64_t probe_ms = breaker_wake_ms(&pipeline->controller.breaker, now_ms);
     uint64_t throttled_ms = pipeline->throttle.until_ms;
+    if (probe_ms == 0)
+        probe_ms = link_held_until_ms(pipeline, now_ms);
     if (throttled_ms <= now_ms)
         throttled_ms = 0;
     return probe_ms > throttled_ms ? probe_ms : throttled_ms;
@@ -342,9 +344,12 @@ static void open_messages(struct pipeline *pipeline, uint64_t now_ms,
 static void drop_far_plans(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
-    uint64_t throttle_ms = now_ms + THROTTLE_MS_MAX;
+    uint64_t throttle_ms = now_ms + link_hold_ms_max(pipeline);
     uint64_t retry_ms = now_ms + backoff_ms_max(pipeline->options.retry_seconds_max);
-    if (retry_ms < throttle_ms)
+    /* Retry-After always holds a whole link, and no message of it longer than that. */
+    if (pipeline_is_link(pipeline))
+        retry_ms += pipeline->throttle.until_ms > now_ms ? link_hold_ms_max(pipeline) : 0;
+    else if (retry_ms < throttle_ms)
         retry_ms = throttle_ms;
     if (pipeline->backoff_until_ms > now_ms + ERROR_BACKOFF_MS)
         pipeline->backoff_until_ms = 0;

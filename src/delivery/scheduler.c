@@ -151,6 +151,9 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
         scheduler_wake_senders(scheduler);
         scheduler_queue_step(scheduler, publisher);
     }
+    if (publisher != NULL && result->token == PIPELINE_BEAT_TOKEN &&
+        result->end == TARGET_ATTEMPTED)
+        return failure_log_note(&publisher->failure_log, attempt, now_ms);
     if (!final)
         return FAILURE_NOT_LOGGED;
     scheduler->statistics.succeeded += attempt->class == ATTEMPT_OK;
@@ -204,12 +207,17 @@ static void propose_expired(struct scheduler *scheduler, const struct delivery_p
 static void propose_replay(struct scheduler *scheduler, struct delivery_publisher *publisher,
                            const struct link_loss *loss, uint64_t now_ms)
 {
-    const struct command_replay_start start = {.publisher_id = pipeline_id(publisher->pipeline),
-                                               .from = loss->from,
-                                               .upto = loss->upto,
-                                               .wanted = DELIVERY_DELIVERED,
-                                               .detailed = true,
-                                               .request.states = 1u << DELIVERY_DELIVERED};
+    struct command_replay_start start = {.publisher_id = pipeline_id(publisher->pipeline),
+                                         .from = loss->from,
+                                         .upto = loss->upto,
+                                         .wanted = DELIVERY_DELIVERED,
+                                         .detailed = true,
+                                         .request.states = 1u << DELIVERY_DELIVERED};
+    if (scheduler->options.restrictions->origins) {
+        /* What a forerunner has delivered counts as filtered. */
+        start.for_centre = start.request.apply_filter = true;
+        start.request.states |= 1u << DELIVERY_FILTERED;
+    }
     command_replay_start_encode(&scheduler->command, now_ms, &start);
     command_sign(&scheduler->command, 0, &(struct author){.who = slice_text("restored centre")});
     propose(scheduler, publisher, PIPELINE_REPLAY, 0);
@@ -355,6 +363,7 @@ static void step(struct scheduler *scheduler, struct delivery_publisher *publish
     do {
         pipeline_step(pipeline, now_ms, &effects);
         propose_all(scheduler, publisher, &effects, now_ms);
+        scheduler_tell_links(scheduler, publisher, effects.news);
         again = scheduler_start_reads(scheduler, publisher, &effects, now_ms);
     } while (again);
     scheduler_update_readers(publisher);
@@ -432,6 +441,7 @@ void scheduler_run(struct scheduler *scheduler, uint64_t now_ms)
         if (timer != &scheduler->retry)
             scheduler_queue_step(scheduler, container_of(timer, struct delivery_publisher, timer));
     }
+    scheduler_share_beats(scheduler);
     schedules_run(scheduler, now_ms);
     const struct delivery_port *port = &scheduler->port;
     uint64_t until_us = port->clock_us(port->context) + TURN_US;

@@ -1,7 +1,7 @@
 /* scheduler_internal.h - shared by the files of the scheduler: scheduler.c (results of the port,
  * and which pipeline acts next), scheduler_publishers.c (topics and publishers), scheduler_share.c
  * (who may send), scheduler_caution.c (how many requests a publisher begins with),
- * scheduler_reads.c (reads for pipelines) and scheduler_release.c (scheduled messages). */
+ * scheduler_reads.c (reads for pipelines), scheduler_links.c (beats of idle links) and scheduler_release.c (scheduled messages). */
 #ifndef POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 #define POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 
@@ -46,7 +46,11 @@ struct delivery_topic {
 struct delivery_publisher {
     struct pipeline *pipeline;
     struct delivery_topic *topic;
-    LIST_ENTRY(delivery_publisher) link; /* In the topic's list. */
+    LIST_ENTRY(delivery_publisher) link;    /* In the topic's list. */
+    LIST_ENTRY(delivery_publisher) beating; /* In the scheduler's list, if `beats`. */
+    bool beats;
+    bool leads;      /* It speaks for the other links ... */
+    uint64_t centre; /* ... with this hash of centre and credentials. */
     struct timer timer;
     struct failure_log failure_log;
     bool paused;
@@ -71,6 +75,8 @@ struct scheduler {
     struct scheduler_options options;
     struct table topics;
     struct table publishers;
+    LIST_HEAD(, delivery_publisher) beating; /* The links that share their beats. */
+    bool beating_changed;
     struct message_cache cache;
     struct early_grant early;
     struct fifo to_step;
@@ -143,6 +149,14 @@ void scheduler_offer_early(struct scheduler *scheduler, struct delivery_publishe
  * pipeline must be stepped again. */
 bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publisher *publisher,
                            const struct pipeline_effects *effects, uint64_t now_ms);
+
+/* scheduler_links.c: notes that a publisher has come, changed or (`is_gone`) is about to go. */
+void scheduler_note_link(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                         bool is_gone);
+/* Gives each link its share of the beats, if one has changed. */
+void scheduler_share_beats(struct scheduler *scheduler);
+void scheduler_tell_links(struct scheduler *scheduler, const struct delivery_publisher *teller,
+                          enum link_news news);
 
 /* scheduler_release.c: proposes releases that are due, and reads all schedules at the start. */
 void schedules_run(struct scheduler *scheduler, uint64_t now_ms);

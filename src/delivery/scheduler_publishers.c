@@ -75,6 +75,7 @@ void scheduler_add_publisher(struct scheduler *scheduler, const struct pipeline_
     pipeline_published(publisher->pipeline, topic->last_position);
     pipeline_restrict(publisher->pipeline, scheduler->options.restrictions);
     table_set(&scheduler->publishers, view->publisher.id, publisher);
+    scheduler_note_link(scheduler, publisher, false);
     scheduler_queue_step(scheduler, publisher);
 }
 
@@ -94,6 +95,7 @@ void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_
     scheduler_take_turn(scheduler, publisher);
     timer_heap_set(&scheduler->timers, &publisher->timer, 0);
     LIST_REMOVE(publisher, link);
+    scheduler_note_link(scheduler, publisher, true);
     table_set(&scheduler->publishers, publisher_id, NULL);
     if (publisher->sends > 0 || publisher->is_pulled)
         scheduler->port.cancel(scheduler->port.context, publisher_id);
@@ -123,6 +125,7 @@ void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id, bool pa
     if (publisher->paused == paused)
         return;
     publisher->paused = paused;
+    scheduler_note_link(scheduler, publisher, false);
     if (paused) {
         scheduler->active--;
         scheduler_shares_grew(scheduler);
@@ -146,6 +149,7 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
         return;
     publisher->turn_ms = 0;
     pipeline_update(publisher->pipeline, options, now_ms);
+    scheduler_note_link(scheduler, publisher, false);
     scheduler_queue_step(scheduler, publisher);
     recall(scheduler, publisher_id);
 }

@@ -19,6 +19,7 @@ struct delivery_send {
     uint32_t replay_id; /* 0: none. */
     bool doubt;         /* The target may have got the message before. */
     bool fresh;         /* Use a new connection. */
+    bool closes;        /* Do not keep the connection. */
     bool test;          /* Not a message: a user tries the target. Epoch 0. */
     uint32_t limit_ms;  /* A test over HTTP ends by then, whatever it waits for; 0: no limit. */
     /* Not a message: it finds out whether a connection can be made, and allows() then refuses it. */
@@ -32,6 +33,9 @@ struct delivery_send {
      * check. */
     const struct link_head *link;
     uint64_t id_space;
+    uint64_t origins_from;             /* As in struct link_sender. */
+    bool beat;                         /* The request has no lines. */
+    uint32_t patience;                 /* Its time-out is doubled so often. */
     const struct inbox_options *inbox; /* Of its topic, borrowed; may be NULL. */
 };
 
@@ -67,7 +71,8 @@ enum target_fault {
 
 /* What the centre of a link has answered (storage/model/link_mark.h). */
 struct link_answer {
-    bool behind; /* It has refused the request, which ends as TARGET_NOT_SENT. */
+    bool behind;     /* It has refused the request, which ends as TARGET_NOT_SENT. */
+    uint64_t centre; /* A number that a restore changes; 0: the centre is too old to tell. */
     uint64_t reached;
     uint64_t lost_from;
     uint64_t lost_upto;

@@ -21,6 +21,7 @@ enum {
     PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many, */
     CERTIFICATES_PER_TICK = 50, /* and reads so many, which is slow. */
     TEXT_SIZE = 768,
+    LINKS_PER_MS = 4, /* 50,000 links are looked at every 12 s. */
 };
 
 struct queued {
@@ -42,8 +43,9 @@ struct notices {
     struct queued *ring[BOUND_NOTICES];
     uint64_t hashes[BOUND_NOTICES]; /* They are those of the names. */
     uint64_t first, next, end;
-    uint64_t term;    /* This node leads in it; 0: it does not lead. */
-    uint64_t term_ms; /* Since then. */
+    uint64_t term;     /* This node leads in it; 0: it does not lead. */
+    uint64_t term_ms;  /* Since then. */
+    uint64_t links_ms; /* When the links were last looked at; 0: not in this term. */
     struct absence absences[BACKEND_MEMBERS_MAX];
     uint32_t searched_id;  /* The search for certificates continues after this publisher. */
     uint64_t search_ms;    /* It rests until then. */
@@ -347,6 +349,38 @@ static void follow_absences(struct notices *notices, const struct message *messa
             missing ? (struct absence){node_id, message->received_ms, true} : (struct absence){0};
 }
 
+/* The site finds the loss when it starts the replay, and the centre hears of it next. */
+static void report_loss_at_site(struct notices *notices, const struct applied *applied)
+{
+    uint32_t publisher_id = applied->replay_start.publisher_id;
+    if (!applied->replay_start.for_centre || applied->result->count == 0)
+        return;
+    LOG_WARN("link", "the centre has lost messages, of which the oldest cannot be replayed",
+             FIELD_U64("publisher", publisher_id));
+    report(notices, &(struct event){.type = "link.loss",
+                                    .text = "no longer has all that its centre has lost",
+                                    .at_ms = applied->time_ms,
+                                    .occurrence = applied->result->id,
+                                    .publisher_id = publisher_id});
+}
+
+static void report_loss_at_centre(struct notices *notices, const struct applied *applied)
+{
+    struct link_mark mark;
+    if (link_mark_decode(applied->messages.link, &mark) != 0 || mark.lacked_ms != mark.contact_ms ||
+        mark.replaced)
+        return;
+    LOG_WARN("link",
+             "messages are lost: their site no longer has the oldest that this centre lacks",
+             FIELD_SLICE("site", mark.site), FIELD_U64("topic_id", mark.key.topic_id));
+    report(notices, &(struct event){.type = "link.loss",
+                                    .text = "no longer has all that this centre has lost",
+                                    .at_ms = applied->time_ms,
+                                    .occurrence = mark.lacked_ms,
+                                    .topic_id = mark.key.topic_id,
+                                    .link = &mark});
+}
+
 void notices_apply(struct notices *notices, const struct applied *applied)
 {
     if (applied->result->dropped > 0)
@@ -360,6 +394,11 @@ void notices_apply(struct notices *notices, const struct applied *applied)
     case COMMAND_MESSAGES:
         if (applied->keyed && applied->messages.count == 1)
             follow_absences(notices, applied->messages.all);
+        if (applied->messages.link.length > 0)
+            report_loss_at_centre(notices, applied);
+        break;
+    case COMMAND_REPLAY_START:
+        report_loss_at_site(notices, applied);
         break;
     case COMMAND_CIRCUIT:
         report_circuit(notices, applied, applied->circuit.publisher_id, &applied->circuit.circuit);
@@ -556,21 +595,42 @@ static void watch_members(struct notices *notices, const struct backend_status *
     memcpy(notices->absences, absences, sizeof absences);
 }
 
-/* Sites cannot reach a cluster without a leader, so each gets its time from the election on. */
+/* Returns 0 unless the link is silent, and 1 on its first day. */
+static uint64_t days_silent(const struct link_view *link, uint64_t now_ms)
+{
+    return link_is_silent(link, now_ms) ? 1 + (now_ms - link->silent_ms) / DAY_MS : 0;
+}
+
+/* Sites cannot reach a cluster without a leader, so each gets its time from the election on. Many
+ * links are looked at less often, and each is only reported when it falls silent, and then daily. */
 static void watch_links(struct notices *notices, uint64_t now_ms)
 {
     struct arena arena = {0};
-    const struct link_view *links;
-    uint32_t count = catalog_list_links(notices->catalog, &arena, &links);
+    struct link_view *links;
+    uint64_t last_ms = notices->links_ms <= now_ms ? notices->links_ms : 0;
+    if (now_ms < last_ms + catalog_links(notices->catalog)->count / LINKS_PER_MS)
+        return;
+    notices->links_ms = now_ms;
+    uint32_t count = catalog_list_links(notices->catalog, notices->term_ms, &arena, &links);
     for (uint32_t i = 0; i < count; i++)
-        if (links[i].is_newest && link_is_silent(links[i].mark, notices->term_ms, now_ms))
+        if (days_silent(&links[i], now_ms) != days_silent(&links[i], last_ms))
             report(notices, &(struct event){.type = "link.silent",
                                             .text = "has gone silent",
                                             .at_ms = now_ms,
-                                            .occurrence = links[i].mark->contact_ms,
+                                            .occurrence = links[i].mark->contact_ms +
+                                                          days_silent(&links[i], now_ms) - 1,
                                             .topic_id = links[i].mark->key.topic_id,
                                             .link = links[i].mark});
     arena_close(&arena);
+}
+
+void notices_links_full(struct notices *notices, uint32_t topic_id, uint64_t now_ms)
+{
+    report(notices, &(struct event){.type = "link.refused",
+                                    .text = "has refused a new link: the cluster has too many",
+                                    .at_ms = now_ms,
+                                    .occurrence = now_ms / HOUR_MS,
+                                    .topic_id = topic_id});
 }
 
 void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms)
@@ -591,6 +651,7 @@ void notices_tick(struct notices *notices, const struct backend_status *status, 
         watch_members(notices, status, now_ms);
         watch_links(notices, now_ms);
     } else {
+        notices->links_ms = 0;
         for (unsigned i = 0; i < BACKEND_MEMBERS_MAX; i++)
             if (status->leader || !notices->absences[i].reported)
                 notices->absences[i] = (struct absence){0};

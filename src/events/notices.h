@@ -60,4 +60,7 @@ const struct notice *notices_next(const struct notices *notices);
 /* Says that this notice has been proposed. */
 void notices_advance(struct notices *notices);
 
+/* A new link to this topic was refused. */
+void notices_links_full(struct notices *notices, uint32_t topic_id, uint64_t now_ms);
+
 #endif

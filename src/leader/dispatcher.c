@@ -146,6 +146,7 @@ static void send_to_target(struct dispatcher *dispatcher, const struct delivery_
     struct delivery_send whole = *send;
     whole.id_space =
         id_space_of(&catalog_identity(dispatcher->parts.catalog)->id_spaces, UINT64_MAX);
+    whole.origins_from = catalog_origins_from(dispatcher->parts.catalog);
     if (send->options->body_format == BODY_ORIGINAL) {
         const struct topic *topic =
             catalog_topic(dispatcher->parts.catalog, send->shared->message.topic_id);

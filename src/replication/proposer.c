@@ -182,10 +182,15 @@ static struct command last_command(const struct proposer *proposer)
     return command;
 }
 
+uint64_t proposer_log_ms(struct proposer *proposer, uint64_t wall_ms)
+{
+    return log_clock_time(&proposer->clock, wall_ms, proposer->now_ms);
+}
+
 /* Keeps a wrong wall clock out of the log. */
 static void limit_time(struct proposer *proposer, uint64_t wall_ms)
 {
-    uint64_t time_ms = log_clock_time(&proposer->clock, wall_ms, proposer->now_ms);
+    uint64_t time_ms = proposer_log_ms(proposer, wall_ms);
     if (time_ms != wall_ms)
         command_set_time(&proposer->open->bytes, proposer->begun, time_ms);
     if (proposer->clock.ahead && proposer->marks_holds)

@@ -84,6 +84,9 @@ uint64_t proposer_pump(struct proposer *proposer, uint64_t now_ms);
 void proposer_applied(struct proposer *proposer, uint64_t index, uint64_t term,
                       const struct command_result *results, uint32_t count);
 
+/* Returns the time that a command of this wall-clock time gets in the log. */
+uint64_t proposer_log_ms(struct proposer *proposer, uint64_t wall_ms);
+
 /* Tells the log's clock, if it is later than the applied results have told. */
 void proposer_know_clock(struct proposer *proposer, uint64_t log_ms);
 

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 enum {
-    HEADERS_MAX = BOUND_HEADERS + BOUND_ATTRIBUTES + 25, /* The publisher's, a sender's and ours. */
+    HEADERS_MAX = BOUND_HEADERS + BOUND_ATTRIBUTES + 26, /* The publisher's, a sender's and ours. */
     SPARE_REQUESTS = 256,
     LINK_ANSWER_BYTES_MAX = BOUND_OPEN_POSITIONS * 256, /* It may refuse each line. */
     SPARE_BODY_BYTES = 64 * 1024,                       /* Larger buffers are freed after use. */
@@ -399,6 +399,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     if (send->epoch != 0) /* A user's test does not wait behind the backlog. */
         publisher_connections_prepare(http->publishers, send->publisher_id,
                                       &request->call.exchange);
+    request->call.exchange.closes |= send->closes;
     bool is_link = send->options->type == PUBLISHER_LINK;
     request->answer.length = 0;
     request->call.exchange.repeats_safely = is_link;

@@ -138,6 +138,7 @@ static bool read_answer(struct batch *batch, struct slice body, struct link_answ
     if (!read_number(data, "stored", &stored) || !read_number(data, "skipped", &skipped) ||
         !read_number(data, "reached", &ret_answer->reached) || !json_scan_enter(&scan, KIND_ARRAY))
         return false;
+    (void)read_number(data, "centre", &ret_answer->centre);
     if (read_number(data, "lost_from", &ret_answer->lost_from))
         (void)read_number(data, "lost_upto", &ret_answer->lost_upto);
     for (; json_scan_item(&scan, &item); lines--) {
@@ -259,7 +260,7 @@ static struct batch *batch_new(struct link_target *target, const struct delivery
     head.id_space = send->id_space;
     link_head_encode(&batch->plain, &head);
     batch->target = target;
-    batch->has_lines = !head.idle && !send->check;
+    batch->has_lines = !send->beat && !send->check;
     batch->rewinds = head.rewinds;
     batch->tokens = arena_take(&batch->arena, (send->rest + 1) * sizeof *batch->tokens);
     target->scratch.length = 0;
@@ -267,12 +268,14 @@ static struct batch *batch_new(struct link_target *target, const struct delivery
     encoder_bytes(&target->scratch, slice_text("/link"));
     batch->options = *send->options;
     batch->options.target = encoder_slice(&target->scratch);
+    batch->options.timeout_seconds <<= send->patience;
     publisher_options_copy(&batch->options, &batch->arena);
     batch->send = (struct delivery_send){.epoch = send->epoch,
                                          .publisher_id = send->publisher_id,
                                          .options = &batch->options,
                                          .attempt = 1,
                                          .fresh = send->fresh,
+                                         .closes = send->closes,
                                          .test = send->test,
                                          .check = send->check};
     LIST_INSERT_HEAD(&target->batches, batch, link);
@@ -285,8 +288,10 @@ static void add_line(struct batch *batch, const struct delivery_send *send, cons
                                    .replay_id = send->replay_id,
                                    .doubt = send->doubt,
                                    .message = send->shared->message};
-    struct link_sender sender = {
-        .id_space = send->id_space, .message_space = send->id_space, .topic = send->topic};
+    struct link_sender sender = {.id_space = send->id_space,
+                                 .message_space = send->id_space,
+                                 .topic = send->topic,
+                                 .origins_from = send->origins_from};
     (void)public_id_parse(slice_text(public_id), &sender.message_space, &(uint64_t){0});
     link_line_encode(&batch->plain, &line, &sender, &batch->target->scratch);
 }

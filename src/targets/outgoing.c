@@ -340,6 +340,8 @@ static void provenance_lines(struct outgoing *outgoing, const struct message *me
     public_id_format(public_id, provenance.id_space, provenance.id);
     line(outgoing, "postoffice-origin", provenance.origin);
     line(outgoing, "postoffice-origin-id", slice_text(public_id));
+    public_id_format(public_id, provenance_public_space(&provenance, message), provenance.id);
+    line(outgoing, "postoffice-origin-public-id", slice_text(public_id));
     line(outgoing, "postoffice-origin-received-at",
          slice_text(time_text(provenance.received_ms, time)));
 }
@@ -359,7 +361,8 @@ static void message_lines(struct outgoing *outgoing, const struct delivery_send 
     number_line(outgoing, "postoffice-attempt", send->attempt);
     char time[TIME_TEXT_SIZE];
     if (message->encoding != ENCODING_NONE) {
-        line(outgoing, "postoffice-received-at", slice_text(time_text(message->received_ms, time)));
+        line(outgoing, "postoffice-received-at",
+             slice_text(time_text(message_published_ms(message), time)));
         query_line(outgoing, message);
     }
     if (send->doubt)

@@ -69,6 +69,8 @@ static int decode(struct slice body, struct arena *arena, struct applied *applie
         return decode_token(body, applied);
     case COMMAND_LINK_FORGET:
         return link_key_decode(body, &applied->link_forget);
+    case COMMAND_REPLAY_START:
+        return command_replay_start_decode(body, &applied->replay_start);
     case COMMAND_CLOCK:
         return command_clock_decode(body, &applied->clock_started_ms);
     case COMMAND_MESSAGES:

@@ -38,6 +38,7 @@ struct applied {
         struct token token_create;                  /* With its id. */
         uint64_t clock_started_ms;
         struct link_key link_forget;
+        struct command_replay_start replay_start;
         struct command_records erase;
         struct {
             uint32_t count;

@@ -21,6 +21,17 @@ int apply_init(struct store *store, const struct command *command, struct comman
     return 0;
 }
 
+/* Notes what links may have done before. Without a message there was neither a restore nor a line. */
+static void begin_origins(struct store *store, struct command_result *result)
+{
+    struct global_row *global = &store->global;
+    if (global->next_message_id == 1)
+        return;
+    global->restored_ms = global->clock_ms + 1;
+    if (store->level >= FEATURE_LEVEL_LINKS)
+        result->position = global->origins_from = global->next_message_id;
+}
+
 int apply_level(struct store *store, const struct command *command, struct command_result *result,
                 struct error *error)
 {
@@ -39,6 +50,8 @@ int apply_level(struct store *store, const struct command *command, struct comma
         result->code = ERR_STALE;
         return 0;
     }
+    if (store->level < FEATURE_LEVEL_ORIGINS && level.level >= FEATURE_LEVEL_ORIGINS)
+        begin_origins(store, result);
     return meta_raise_level(store, level.level, level.version, error);
 }
 

@@ -1,4 +1,4 @@
-/* Stores the marks of links, together with their messages, and forgets them (link_book.h). */
+/* Stores the marks of links, together with their messages, and forgets them (link_intake.h). */
 #include "storage/apply/apply.h"
 
 /* Sets *ret_code to ERR_STALE unless the mark follows the stored one. One that is lost to damage is
@@ -18,9 +18,27 @@ static int check_revision(struct store *store, const struct link_mark *mark, int
     else if (rc == 0 && (rc = link_mark_decode(content, &stored)) != 0)
         rc = record_error(error, rc, DATABASE_LINK, key_slice(&key));
     /* Without a stored mark any revision will do: the lines were judged by a better one. */
-    if (stored.revision != 0 ? mark->revision != stored.revision + 1 : count >= BOUND_LINKS)
+    if (stored.revision != 0 ? mark->revision != stored.revision + 1
+                             : count >= feature_level_links_max(store->level))
         *ret_code = ERR_STALE;
     return rc;
+}
+
+/* A site whose request is refused for lack of room is not silent. */
+static int note_contact(struct store *store, const struct link_mark *mark, struct error *error)
+{
+    struct key key = key_of_link(&mark->key);
+    struct link_mark stored;
+    struct slice content;
+    int rc = record_get(&store->transaction, DATABASE_LINK, key_slice(&key), &content, error);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
+    if ((rc = link_mark_decode(content, &stored)) != 0)
+        return record_error(error, rc, DATABASE_LINK, key_slice(&key));
+    stored.contact_ms = mark->contact_ms;
+    link_mark_encode(machine_scratch(store), &stored);
+    return record_put(&store->transaction, DATABASE_LINK, key_slice(&key),
+                      encoder_slice(&store->scratch), error);
 }
 
 int link_apply(struct store *store, const struct command *command, apply_function *function,
@@ -36,6 +54,8 @@ int link_apply(struct store *store, const struct command *command, apply_functio
         rc = check_revision(store, &mark, &result->code, error);
     if (rc == 0 && result->code == 0)
         rc = function(store, command, result, error);
+    if (rc == 0 && result->code == ERR_NO_SPACE && store->level >= FEATURE_LEVEL_ORIGINS)
+        return note_contact(store, &mark, error);
     if (rc != 0 || result->code != 0)
         return rc;
     struct key key = key_of_link(&mark.key);

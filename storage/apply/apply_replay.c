@@ -111,6 +111,25 @@ static void cut_range(struct store *store, const struct publisher_state *publish
     job->cursor = job->from;
 }
 
+/* Lets a link replay what a forerunner has delivered. Returns whether the topic may have removed
+ * some of the range: only an older message proves that it has not. */
+static bool prepare_for_centre(struct store *store, struct publisher_state *publisher,
+                               const struct replay *job)
+{
+    const struct topic_row *topic = &machine_topic(store, publisher->topic_id)->row;
+    struct progress *progress = &publisher->progress;
+    if (job->from > 1 && job->from < progress->start) {
+        progress->passed += progress->start_count;
+        progress->filtered += progress->start_count;
+        progress->start_count = 0;
+        progress->start = 1;
+        machine_touch_publisher(store, publisher);
+    }
+    uint64_t from = job->from > progress->start ? job->from : progress->start;
+    return from <= job->upto && topic->gone > 0 &&
+           (topic->first_position == 0 || topic->first_position > from);
+}
+
 /* Removes the oldest replays that have ended, if there are too many. */
 static int trim(struct store *store, struct error *error)
 {
@@ -143,7 +162,7 @@ static int start_job(struct store *store, const struct command *command,
     int rc = command_replay_start_decode(command->body, &start);
     if (rc != 0)
         return command_error(error, rc, "replay start");
-    const struct publisher_state *publisher = machine_publisher(store, start.publisher_id);
+    struct publisher_state *publisher = machine_publisher(store, start.publisher_id);
     if (publisher == NULL) {
         result->code = ERR_NOT_FOUND;
         return 0;
@@ -164,6 +183,8 @@ static int start_job(struct store *store, const struct command *command,
         result->code = ERR_INVALID;
         return 0;
     }
+    if (start.for_centre)
+        result->count = prepare_for_centre(store, publisher, &job);
     cut_range(store, publisher, &job);
     job.id = (uint32_t)store->global.next_replay_id++;
     result->id = job.id;

@@ -59,7 +59,7 @@ int apply_token_create(struct store *store, const struct command *command,
         result->code = ERR_INVALID;
     else if (tokens.taken)
         result->code = ERR_EXISTS;
-    else if (tokens.count >= BOUND_TOKENS)
+    else if (tokens.count >= feature_level_tokens_max(store->level))
         result->code = ERR_BUSY;
     if (result->code != 0)
         return 0;

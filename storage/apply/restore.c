@@ -82,6 +82,8 @@ static int put_identity(struct store *store, const struct restoration *restorati
             BOUND_ID_SPACES - 1);
     memcpy(global->cluster_id, restoration->cluster_id, sizeof global->cluster_id);
     global->id_space = restoration->id_space;
+    if (store->level >= FEATURE_LEVEL_ORIGINS)
+        global->restored_ms = restoration->now_ms;
     id_spaces_encode(machine_scratch(store), &spaces);
     rc = record_put(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY_SPACES),
                     encoder_slice(&store->scratch), error);

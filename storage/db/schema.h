@@ -65,7 +65,7 @@
  *     idem_hash                     the hints of removed keys, when their bucket gets new ones
  *     replay, audit, hist, histc    the oldest, above a number of rows (base/bounds.h)
  *     token                         when it is revoked
- *     link                          with the topic, by a user, or for a new one above BOUND_LINKS
+ *     link                          with the topic, by a user, or once replaced, for a new one
  *
  * meta, done, idem_hash, fail, hist and histc are outside the state hash. Each node derives the last
  * five itself, so they can change without a new feature level.
@@ -224,6 +224,9 @@ struct global_row {
     uint32_t next_publisher_id;
     uint64_t next_token_id; /* Below 2^32. */
     uint64_t next_audit_id;
+    /* From FEATURE_LEVEL_ORIGINS on, and encoded only if `restored_ms` is not 0. */
+    uint64_t restored_ms;  /* The state was not restored after this time. */
+    uint64_t origins_from; /* Lower ids may have left by links with their public id. */
 };
 void global_row_encode(struct encoder *out, const struct global_row *row);
 int global_row_decode(struct slice content, struct global_row *ret_row);

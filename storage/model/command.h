@@ -234,7 +234,7 @@ int command_circuit_decode(struct slice body, struct command_circuit *ret);
 /* ---- Tokens ---- */
 
 /* Apply allots the id. Errors: ERR_EXISTS if the name is taken; ERR_BUSY if there are
- * BOUND_TOKENS. */
+ * feature_level_tokens_max(). */
 void command_token_create_encode(struct encoder *out, uint64_t time_ms, const struct token *token);
 /* Describes a token in this command, or in its row if `stored`. */
 void token_serialize(struct serializer *s, struct token *token, bool stored);
@@ -551,6 +551,10 @@ struct command_replay_start {
     /* From feature level 3 on, the whole request is stored. */
     bool detailed;
     struct replay_request request;
+    /* The centre of a link has lost these positions; needs FEATURE_LEVEL_ORIGINS. If it has had
+     * earlier ones, the publisher's start moves to the front, and what it passes counts as filtered.
+     * The result's count is 1 if some of them may have been removed. */
+    bool for_centre;
     /* Only for the encoder, from FEATURE_LEVEL_KEYS on; NULL: it has no key. */
     const struct idempotency *idempotency;
 };

@@ -400,6 +400,10 @@ static void replay_start_serialize(struct serializer *s, struct command_replay_s
     serialize_string(s, &start->filter);
     if (start->detailed)
         replay_request_serialize(s, &start->request);
+    if (!serialize_has_more(s, start->for_centre))
+        return;
+    SERIALIZE_FLAGS(s, &start->for_centre);
+    serialize_check(s, start->for_centre);
 }
 DEFINE_DECODER(command_replay_start_decode, struct command_replay_start, replay_start_serialize)
 

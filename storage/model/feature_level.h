@@ -33,6 +33,7 @@
  *                     cancelled messages, and tokens that may cancel; erasing; apply_filter of
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor;
+ *                     origin ids, marks by name, replays for a centre; more links and tokens;
  *                     pull:// targets
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
@@ -90,6 +91,8 @@ enum {
     FEATURE_LEVEL_CANCEL = 6,
     FEATURE_LEVEL_ERASE = 6,
     FEATURE_LEVEL_REPLAY_AHEAD = 6,
+    FEATURE_LEVEL_ORIGINS = 6,
+    FEATURE_LEVEL_MANY_SITES = 6,
     FEATURE_LEVEL_PULL = 6,
     FEATURE_LEVEL_KNOWN = 6, /* The newest that this program supports. */
     /* Lower formats were never released. */
@@ -107,5 +110,9 @@ enum {
 /* Returns the level that the cluster can be raised to, or 0. `known` has the level that each member
  * knows, absent ones included; 0: it has not said. */
 uint32_t feature_level_next(uint32_t level, const uint8_t *known, uint32_t count);
+
+/* Return how many marks of links, and how many tokens, a cluster of this level keeps. */
+uint32_t feature_level_links_max(uint32_t level);
+uint32_t feature_level_tokens_max(uint32_t level);
 
 #endif

@@ -1,6 +1,6 @@
 #include "link_mark.h"
 
-#include "base/serialize.h"
+#include "command.h"
 
 enum {
     PRINT_SIZE = sizeof(uint64_t),
@@ -17,6 +17,13 @@ static void key_serialize(struct serializer *s, struct link_key *key)
 }
 DEFINE_ENCODER(link_key_encode, struct link_key, key_serialize)
 DEFINE_DECODER(link_key_decode, struct link_key, key_serialize)
+
+void command_link_forget_encode(struct encoder *out, uint64_t time_ms, const struct link_key *key)
+{
+    size_t begun = command_begin(out, COMMAND_LINK_FORGET, time_ms);
+    link_key_encode(out, key);
+    command_end(out, begun);
+}
 
 static void prints_serialize(struct serializer *s, struct slice *prints)
 {
@@ -43,6 +50,21 @@ static void mark_serialize(struct serializer *s, struct link_mark *mark)
     serialize_u64(s, &mark->again_ms);
     prints_serialize(s, &mark->ordered);
     prints_serialize(s, &mark->again);
+    bool is_whole = serialize_has_more(s, mark->is_whole);
+    if (s->in != NULL) {
+        mark->is_whole = is_whole;
+        mark->installation = mark->key.id_space;
+        mark->published_ms = UINT64_MAX;
+    }
+    if (!is_whole)
+        return;
+    SERIALIZE_FLAGS(s, &mark->replaced);
+    serialize_u64(s, &mark->installation);
+    serialize_u64(s, &mark->published_ms);
+    serialize_u64(s, &mark->before.position);
+    serialize_u64(s, &mark->before.published_ms);
+    serialize_u64(s, &mark->before.restored_ms);
+    serialize_u64(s, &mark->lacked_ms);
 }
 DEFINE_ENCODER(link_mark_encode, struct link_mark, mark_serialize)
 DEFINE_DECODER(link_mark_decode, struct link_mark, mark_serialize)
@@ -70,6 +92,47 @@ static struct slice prints_newest(const struct encoder *prints)
                        : slice_of(prints->data + prints->length - length, length);
 }
 
+bool link_mark_has(const struct link_mark *mark, uint64_t fingerprint)
+{
+    return prints_find(mark->ordered, fingerprint, &(size_t){0}) ||
+           prints_find(mark->again, fingerprint, &(size_t){0});
+}
+
+/* ---- What the centre may have had ---- */
+
+static void raise_to(uint64_t *value, uint64_t least)
+{
+    if (*value < least)
+        *value = least;
+}
+
+void link_past_add(struct link_past *past, struct link_past other)
+{
+    raise_to(&past->position, other.position);
+    if (other.position > 0)
+        raise_to(&past->published_ms, other.published_ms);
+    raise_to(&past->restored_ms, other.restored_ms);
+}
+
+static struct link_past past_in_order(const struct link_mark *mark)
+{
+    return (struct link_past){.position = mark->reached, .published_ms = mark->published_ms};
+}
+
+struct link_past link_mark_past(const struct link_mark *mark)
+{
+    struct link_past past = mark->before;
+    link_past_add(&past, past_in_order(mark));
+    return past;
+}
+
+static bool past_has(struct link_past past, const struct link_line *line)
+{
+    uint64_t published_ms = line->provenance.received_ms;
+    return (line->position <= past.position && published_ms <= past.published_ms) ||
+           published_ms < past.restored_ms;
+}
+
 /* ---- Judging ---- */
 
 /* Only a line that has left this topic since the last restore is sure to be here. The cluster of
@@ -84,8 +147,9 @@ static enum link_verdict judge_route(const struct link_line *line, struct slice 
         if (!provenance_has_left(from, provenance_place(space, topic)))
             continue;
         if (i == spaces->count - 1)
-            return LINK_SKIP;
-        may_be_here |= from->id_space != space || id_space_of(spaces, from->id) == space;
+            return line->is_foreign ? LINK_STORE_MARKED : LINK_SKIP;
+        may_be_here |= provenance_public_space(from, &line->message) != space ||
+                       id_space_of(spaces, from->id) == space;
     }
     return may_be_here || from->maybe_duplicate ? LINK_STORE_MARKED : LINK_STORE;
 }
@@ -93,12 +157,13 @@ static enum link_verdict judge_route(const struct link_line *line, struct slice 
 /* A restore gives the centre a new id space. If its disk was set back instead, only a site that has
  * run since then knows better. */
 static void find_loss(struct link_mark *mark, const struct link_head *head,
-                      const struct id_spaces *spaces)
+                      const struct link_centre *centre)
 {
+    const struct id_spaces *spaces = centre->spaces;
     uint64_t space = spaces->ranges[spaces->count - 1].space;
-    bool is_lost = mark->centre_space == 0
-                       ? spaces->count > 1 && head->continues
-                       : mark->centre_space != space || head->acknowledged > mark->reached;
+    bool is_lost = mark->centre_space == 0 ? spaces->count > 1 && head->continues
+                                           : mark->centre_space != space ||
+                                                 head->acknowledged > link_mark_past(mark).position;
     mark->centre_space = space;
     mark->young |= is_lost;
     if (!is_lost || head->next <= mark->reached + 1)
@@ -106,6 +171,19 @@ static void find_loss(struct link_mark *mark, const struct link_head *head,
     if (mark->lost_from == 0)
         mark->lost_from = mark->reached + 1;
     mark->lost_upto = mark->reached = head->next - 1;
+    raise_to(&mark->published_ms, centre->now_ms);
+}
+
+/* A message that is younger than all others, and behind them, shows that the site was set back. */
+static void follow_site(struct link_mark *mark, const struct link_line *line)
+{
+    if (line->position > mark->reached) {
+        mark->reached = line->position;
+    } else if (line->provenance.received_ms > mark->published_ms) {
+        link_past_add(&mark->before, past_in_order(mark));
+        mark->reached = line->position;
+    }
+    raise_to(&mark->published_ms, line->provenance.received_ms);
 }
 
 static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arrival,
@@ -115,8 +193,9 @@ static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arr
     for (uint32_t i = 0; i < arrival->count; i++) {
         const struct link_line *line = &arrival->lines[i];
         bool is_behind = line->position <= mark->reached;
-        if (!is_behind)
-            mark->reached = line->position;
+        bool was_had = past_has(past_in_order(mark), line) || past_has(mark->before, line);
+        if (!is_behind || arrival->head.rewinds)
+            follow_site(mark, line);
         if (verdicts[i] == LINK_SKIP)
             continue;
         encoder_u64(memory, line->fingerprint);
@@ -127,7 +206,7 @@ static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arr
             verdicts[i] = LINK_SKIP;
         else if (is_behind && !arrival->head.rewinds)
             return false;
-        else if (is_behind || mark->young)
+        else if (was_had || mark->young)
             verdicts[i] = LINK_STORE_MARKED;
     }
     /* The request may be a part of an earlier one, whose rest will come again, too. */
@@ -143,6 +222,7 @@ static void judge_again(struct link_mark *mark, const struct link_arrival *arriv
 {
     size_t next = 0;
     size_t next_ordered = 0;
+    const struct link_past before = mark->before;
     encoder_bytes(memory, mark->again);
     for (uint32_t i = 0; i < arrival->count; i++) {
         const struct link_line *line = &arrival->lines[i];
@@ -152,27 +232,40 @@ static void judge_again(struct link_mark *mark, const struct link_arrival *arriv
             continue;
         }
         encoder_u64(memory, line->fingerprint);
-        if (line->doubt || line->replay_id != 0)
+        if (line->doubt || line->replay_id != 0 || past_has(before, line))
             verdicts[i] = LINK_STORE_MARKED;
+        raise_to(&mark->published_ms, line->provenance.received_ms);
+        if (line->replay_id == 0 || line->position > mark->reached)
+            link_past_add(&mark->before,
+                          (struct link_past){.position = line->position,
+                                             .published_ms = line->provenance.received_ms});
     }
     mark->again = prints_newest(memory);
 }
 
 bool link_judge(struct link_mark *mark, const struct link_arrival *arrival,
-                const struct id_spaces *spaces, uint64_t now_ms, struct encoder *memory,
+                const struct link_centre *centre, struct link_past others, struct encoder *memory,
                 enum link_verdict *ret_verdicts)
 {
     const struct link_head *head = &arrival->head;
-    for (uint32_t i = 0; i < arrival->count; i++)
-        ret_verdicts[i] = judge_route(&arrival->lines[i], arrival->topic, spaces);
+    uint64_t now_ms = centre->now_ms;
+    for (uint32_t i = 0; i < arrival->count; i++) {
+        ret_verdicts[i] = judge_route(&arrival->lines[i], arrival->topic, centre->spaces);
+        if (ret_verdicts[i] == LINK_STORE && past_has(others, &arrival->lines[i]))
+            ret_verdicts[i] = LINK_STORE_MARKED;
+    }
+    if (head->lacks && head->resent_upto == mark->lost_upto && mark->lost_upto != 0)
+        mark->lacked_ms = now_ms;
     if (head->resent_upto == mark->lost_upto)
         mark->lost_from = mark->lost_upto = 0;
     if (head->again) {
         judge_again(mark, arrival, memory, ret_verdicts);
         mark->again_ms = now_ms;
     } else {
-        find_loss(mark, head, spaces);
+        find_loss(mark, head, centre);
         mark->young &= !head->idle;
+        if (head->idle) /* What follows is new, whatever the site's clock says. */
+            mark->before.restored_ms = 0;
         if (!judge_ordered(mark, arrival, memory, ret_verdicts))
             return false;
     }

@@ -1,17 +1,23 @@
 /* link_mark.h - what a centre remembers of one link, and which lines of a request it stores
  * (link_request.h).
  *
- * A line is skipped only if the mark has its fingerprint, so only if it is stored. Positions prove
- * nothing: a site may be a copy of an older disk, or have another filter than before. The mark has
- * the fingerprints of the lines that the site may still repeat: it sends one request at a time, and
- * begins each with the first message that is not acknowledged.
+ * A line is skipped if the mark has its fingerprint, marked as a possible duplicate if the centre may
+ * have had it, and else stored as it is.
  *
- * Other lines are stored. They are marked as possible duplicates if they
+ * The mark has the fingerprints of the lines that the site may still repeat: it sends one request at
+ * a time, and begins each with the first message that is not acknowledged. Positions prove nothing: a
+ * site may be a copy of an older disk, or have another filter than before.
  *
- *   - are not above the highest position so far. Such a request is refused at first, and only a
- *     site that gets the answer insists (`rewinds`). So an old request that arrives late does nothing;
- *   - are in doubt, and the mark is younger than they may be;
- *   - are replayed, or are retried by hand and in doubt.
+ * The centre may have had a line if it
+ *
+ *   - is neither above the highest position, nor younger than the youngest message, that this link or
+ *     another one of the site's topic has brought;
+ *   - is older than the centre's restore, and may have come by another link;
+ *   - is in doubt, and the mark is younger than it may be;
+ *   - is replayed, or is retried by hand and in doubt.
+ *
+ * A request that is behind its mark is refused at first, and only a site that gets the answer insists
+ * (`rewinds`). So an old request that arrives late does nothing.
  *
  * A centre that was restored has lost what it acknowledged after its backup. The mark keeps these
  * positions until the site says that it replays them.
@@ -23,12 +29,23 @@
 #include "link_request.h"
 
 struct link_key {
-    uint32_t topic_id; /* The centre's. */
-    uint64_t id_space; /* The site's, as is the publisher. */
-    uint32_t publisher_id;
+    uint32_t topic_id;     /* The centre's. */
+    uint64_t id_space;     /* The site's. Its copies with other names have the name mixed in. */
+    uint32_t publisher_id; /* The site's. */
 };
 void link_key_encode(struct encoder *out, const struct link_key *key);
 int link_key_decode(struct slice content, struct link_key *ret_key);
+void command_link_forget_encode(struct encoder *out, uint64_t time_ms, const struct link_key *key);
+
+/* Lines that the centre may have had: those up to a position and a time of publishing, and all that
+ * were published by `restored_ms`. */
+struct link_past {
+    uint64_t position;
+    uint64_t published_ms;
+    uint64_t restored_ms;
+};
+/* Extends `past` so that it covers the other one, too. */
+void link_past_add(struct link_past *past, struct link_past other);
 
 struct link_mark {
     struct link_key key;
@@ -41,7 +58,7 @@ struct link_mark {
     uint64_t stored;
     uint64_t marked;       /* Those of them that may be duplicates. */
     uint64_t centre_space; /* The centre's id space when it last looked for a loss; 0: never. */
-    uint64_t reached;      /* The highest position. */
+    uint64_t reached;      /* The highest position since the site was last set back. */
     bool young;            /* Lines in doubt may have been stored without this mark. */
     uint64_t lost_from;    /* Positions that the site must replay; 0: none. */
     uint64_t lost_upto;
@@ -49,21 +66,39 @@ struct link_mark {
     /* Fingerprints, oldest first, at most BOUND_OPEN_POSITIONS each. */
     struct slice ordered;
     struct slice again;
+    /* The rest is stored from FEATURE_LEVEL_ORIGINS on. */
+    bool is_whole;           /* It is. */
+    bool replaced;           /* The link has gone on under another name. */
+    uint64_t installation;   /* The site's id space. */
+    uint64_t published_ms;   /* Of the youngest message; UINT64_MAX: not known. */
+    struct link_past before; /* What has come in other ways than in this link's order. */
+    uint64_t lacked_ms;      /* When the site said that it cannot replay a loss; 0: never. */
 };
 void link_mark_encode(struct encoder *out, const struct link_mark *mark);
 int link_mark_decode(struct slice content, struct link_mark *ret_mark);
 
+/* Returns all that has come by this link, or before it. */
+struct link_past link_mark_past(const struct link_mark *mark);
+bool link_mark_has(const struct link_mark *mark, uint64_t fingerprint);
+
+/* Returns when a link or site has missed five beats, counted from `since_ms` at the earliest. */
+static inline uint64_t link_silent_ms(uint64_t contact_ms, uint32_t beat_seconds, uint64_t since_ms)
+{
+    return (contact_ms > since_ms ? contact_ms : since_ms) + (uint64_t)beat_seconds * 5000u;
+}
+
+/* A link in the centre's list. */
 struct link_view {
     const struct link_mark *mark;
     struct slice topic;
-    bool is_newest; /* No other link of this site to this topic has had contact since. */
+    bool is_earlier;    /* Its site has made another one in its place. */
+    uint64_t silent_ms; /* It is silent after this time, or its whole site is. */
+    uint64_t site_hash; /* Of the site's name. */
 };
 
-/* Returns whether the link has missed five beats, counted from `since_ms` at the earliest. */
-static inline bool link_is_silent(const struct link_mark *mark, uint64_t since_ms, uint64_t now_ms)
+static inline bool link_is_silent(const struct link_view *link, uint64_t now_ms)
 {
-    uint64_t from_ms = mark->contact_ms > since_ms ? mark->contact_ms : since_ms;
-    return from_ms + (uint64_t)mark->beat_seconds * 5000u < now_ms;
+    return !link->is_earlier && link->silent_ms < now_ms;
 }
 
 enum link_verdict { LINK_STORE, LINK_STORE_MARKED, LINK_SKIP };
@@ -77,10 +112,20 @@ struct link_arrival {
     struct slice site;
 };
 
+/* The centre when a request arrives. */
+struct link_centre {
+    const struct id_spaces *spaces;
+    uint32_t level;
+    uint64_t restored_ms; /* It was not restored after this time. */
+    uint64_t now_ms;
+    uint64_t log_ms; /* The time that the command will have in the log. */
+};
+
 /* Judges each line, and changes the mark to what it is once they are stored; its fingerprints are
- * then in `memory`. Returns false if the request is behind the mark, and must be refused. */
+ * then in `memory`. `others` is what the other links of the site's topic have brought. Returns false
+ * if the request is behind the mark, and must be refused. */
 bool link_judge(struct link_mark *mark, const struct link_arrival *arrival,
-                const struct id_spaces *spaces, uint64_t now_ms, struct encoder *memory,
+                const struct link_centre *centre, struct link_past others, struct encoder *memory,
                 enum link_verdict *ret_verdicts);
 
 #endif

@@ -11,7 +11,8 @@ static void head_serialize(struct serializer *s, struct link_head *head)
     uint8_t version = LINK_VERSION;
     serialize_u8(s, &version);
     serialize_check_known(s, version <= LINK_VERSION);
-    SERIALIZE_FLAGS(s, &head->test, &head->again, &head->idle, &head->rewinds, &head->continues);
+    SERIALIZE_FLAGS(s, &head->test, &head->again, &head->idle, &head->rewinds, &head->continues,
+                    &head->has_met, &head->lacks);
     serialize_u64(s, &head->id_space);
     serialize_u32(s, &head->topic_id);
     serialize_u32(s, &head->publisher_id);
@@ -46,12 +47,16 @@ void link_line_encode(struct encoder *out, const struct link_line *line,
     struct message message = line->message;
     struct provenance provenance = {
         .id_space = sender->message_space, .id = message.id, .received_ms = message.received_ms};
-    (void)message_provenance(&message, &provenance);
+    bool is_mixed = message.id >= sender->origins_from;
+    if (!message_provenance(&message, &provenance) && is_mixed)
+        provenance.id_space = provenance_origin_space(provenance.id_space, &message);
     /* Before the restore the site had another link, whose mark the centre cannot use. */
     provenance.maybe_duplicate |= sender->message_space != sender->id_space;
     scratch->length = 0;
     provenance_encode(scratch, &provenance);
-    encoder_u64(scratch, provenance_place(sender->id_space, sender->topic)); /* `via` comes last. */
+    /* `via` comes last. */
+    encoder_u64(scratch, provenance_place(sender->id_space, sender->topic) ^
+                             (is_mixed ? (uint32_t)message.id : 0));
     message.provenance = encoder_slice(scratch);
     message.topic_id = 0;
     line_serialize(&(struct serializer){.out = out}, serialize_const(line));

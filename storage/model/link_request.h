@@ -14,6 +14,7 @@
 #include "provenance.h"
 
 #define LINK_CONTENT_TYPE "application/vnd.postoffice.link"
+enum { LINK_BEAT_SECONDS = 60 }; /* The `beat_seconds` of a link with the default options. */
 
 struct link_head {
     bool test;      /* Nothing is to be stored. */
@@ -21,11 +22,15 @@ struct link_head {
     bool idle;      /* It has no lines, and no message waits. */
     bool rewinds;   /* The site was told that it is behind the mark, and still sends these. */
     bool continues; /* The publisher has delivered messages before. */
+    /* These two are set only for a centre that has named its id space: older ones refuse them. */
+    bool has_met; /* The centre has answered this link before. */
+    bool lacks;   /* The site no longer has all of the loss that ends at `resent_upto`. */
     /* The site's id space, which a restore changes, and its topic and publisher. */
     uint64_t id_space;
     uint32_t topic_id;
     uint32_t publisher_id;
-    uint32_t beat_seconds; /* An idle link sends a request without lines so often. */
+    uint32_t beat_seconds; /* The link is silent if no request follows within five times this;
+ * UINT32_MAX: never. */
     uint64_t next;         /* Without `again`: the site is done with all positions below. */
     uint64_t acknowledged; /* The last position that the centre has taken; 0: not known. */
     uint64_t resent_upto;  /* The site replays the loss that ends here; 0: none. */
@@ -40,6 +45,8 @@ struct link_line {
     struct message message;
     struct provenance provenance;
     uint64_t fingerprint; /* It is the same each time that the site repeats the line. */
+    /* It seems to have left the centre's topic, but it was a copy's (storage/query/link_echo.h). */
+    bool is_foreign;
 };
 
 void link_head_encode(struct encoder *out, const struct link_head *head);
@@ -51,6 +58,7 @@ struct link_sender {
     uint64_t id_space;
     uint64_t message_space; /* That of the message: another one if it is older than a restore. */
     struct slice topic;
+    uint64_t origins_from; /* The first id that gets an origin id of its own (provenance.h). */
 };
 /* Appends a line with its position, replay, doubt and message. `scratch` is emptied. */
 void link_line_encode(struct encoder *out, const struct link_line *line,

@@ -32,30 +32,75 @@ bool message_may_be_duplicate(const struct message *message)
     return message_provenance(message, &provenance) && provenance.maybe_duplicate;
 }
 
+uint64_t message_published_ms(const struct message *message)
+{
+    struct provenance provenance;
+    return message_provenance(message, &provenance) ? provenance.received_ms : message->received_ms;
+}
+
+/* It covers only what no link and no later command changes. */
+static uint64_t hash_of(const struct message *message, uint64_t id, uint64_t received_ms)
+{
+    uint8_t numbers[2 * sizeof(uint64_t)];
+    put_u64(numbers, id);
+    put_u64(numbers + sizeof id, received_ms);
+    uint64_t hash = XXH3_64bits(numbers, sizeof numbers);
+    hash = XXH3_64bits_withSeed(message->key.data, message->key.length, hash);
+    hash = XXH3_64bits_withSeed(message->attributes.data, message->attributes.length, hash);
+    return XXH3_64bits_withSeed(message->payload.data, message->payload.length, hash);
+}
+
+uint64_t provenance_origin_space(uint64_t id_space, const struct message *message)
+{
+    return (id_space ^ hash_of(message, message->id, message->received_ms)) & ~UINT64_C(1);
+}
+
+uint64_t provenance_public_space(const struct provenance *provenance, const struct message *message)
+{
+    return (provenance->id_space & 1) != 0
+               ? provenance->id_space
+               : (provenance->id_space ^
+                  hash_of(message, provenance->id, provenance->received_ms)) |
+                     1;
+}
+
 uint64_t provenance_place(uint64_t id_space, struct slice topic)
 {
     return XXH3_64bits_withSeed(topic.data, topic.length, id_space);
 }
 
+bool provenance_next_visit(struct slice *via, uint64_t place, uint32_t *ret_id)
+{
+    while (via->length > 0) {
+        uint64_t id = get_u64(via->data) ^ place;
+        *via = slice_of(via->data + sizeof place, via->length - sizeof place);
+        if (id <= UINT32_MAX) {
+            *ret_id = (uint32_t)id;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool provenance_has_left(const struct provenance *provenance, uint64_t place)
 {
-    for (size_t at = 0; at < provenance->via.length; at += sizeof place)
-        if (get_u64(provenance->via.data + at) == place)
-            return true;
-    return false;
+    struct slice via = provenance->via;
+    return provenance_next_visit(&via, place, &(uint32_t){0});
 }
 
 void provenance_write(struct json_writer *json, const struct message *message)
 {
     struct provenance provenance;
-    char public_id[PUBLIC_ID_SIZE];
+    char id[PUBLIC_ID_SIZE];
     if (!message_provenance(message, &provenance))
         return;
-    public_id_format(public_id, provenance.id_space, provenance.id);
     json_write_name(json, "link");
     json_write_begin(json, '{');
     json_member_text(json, "origin", provenance.origin);
-    json_member_string(json, "public_id", public_id);
+    public_id_format(id, provenance.id_space, provenance.id);
+    json_member_string(json, "origin_id", id);
+    public_id_format(id, provenance_public_space(&provenance, message), provenance.id);
+    json_member_string(json, "public_id", id);
     json_member_time(json, "received_at", provenance.received_ms);
     json_member_boolean(json, "maybe_duplicate", provenance.maybe_duplicate);
     json_write_end(json, '}');

@@ -1,5 +1,10 @@
 /* provenance.h - where a message comes from that has arrived over a link (link_request.h).
  * struct message has it encoded, in `provenance`.
+ *
+ * Copies of one disk, or of one running machine, give the same public ids to different messages. So
+ * a message leaves its cluster with an *origin id*: its public id, with a hash of its time and bytes
+ * mixed into the id space. Id spaces are odd and mixed ones even, so the public id can be found
+ * again. A message from before FEATURE_LEVEL_ORIGINS keeps its public id: receivers may know it.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_PROVENANCE_H
 #define POSTOFFICE_STORAGE_MODEL_PROVENANCE_H
@@ -9,13 +14,15 @@
 
 struct provenance {
     bool maybe_duplicate; /* Some cluster on its way may have stored it twice. */
-    /* Its public id and its time of arrival at the cluster where it was published. */
+    /* Its origin id, and its time of arrival at the cluster where it was published. */
     uint64_t id_space;
     uint64_t id;
     uint64_t received_ms;
     /* The names of the tokens that have brought it, the last one first, with "/" between them. */
     struct slice origin;
-    struct slice via; /* The topics that it has left, each a provenance_place() of eight bytes. */
+    /* The topics that it has left, eight bytes each: their provenance_place(), xor the lower half
+     * of its id there. Before FEATURE_LEVEL_ORIGINS that half is 0. */
+    struct slice via;
 };
 
 void provenance_encode(struct encoder *out, const struct provenance *provenance);
@@ -26,9 +33,20 @@ bool message_provenance(const struct message *message, struct provenance *ret_pr
 /* Returns whether it has, and may be stored twice. */
 bool message_may_be_duplicate(const struct message *message);
 
-/* Returns a number that stands for one topic of one cluster. */
+/* Returns the upper half of the origin id of a message that was published in this id space. */
+uint64_t provenance_origin_space(uint64_t id_space, const struct message *message);
+/* Returns the upper half of the public id that the message had where it was published. */
+uint64_t provenance_public_space(const struct provenance *provenance,
+                                 const struct message *message);
+/* Returns when the message was published, here or at its origin. */
+uint64_t message_published_ms(const struct message *message);
+
+/* Returns a number that stands for one topic of one cluster, and of its copies. */
 uint64_t provenance_place(uint64_t id_space, struct slice topic);
 bool provenance_has_left(const struct provenance *provenance, uint64_t place);
+/* Removes the entries of *via up to the next one of this place, and gives the lower half of the id
+ * that the message had there. Returns false if there is none. */
+bool provenance_next_visit(struct slice *via, uint64_t place, uint32_t *ret_id);
 
 /* Writes the member `link` of a message in JSON, if it has come over one. */
 void provenance_write(struct json_writer *json, const struct message *message);

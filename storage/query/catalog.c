@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/table.h"
+#include "storage/model/feature_level.h"
 #include "storage/model/target_place.h"
 
 #include <assert.h>
@@ -378,15 +379,24 @@ static void apply_messages(struct catalog *catalog, const struct applied *applie
     }
 }
 
+static void apply_level(struct cluster_identity *identity, const struct command_result *result)
+{
+    if (identity->level < FEATURE_LEVEL_ORIGINS && result->id >= FEATURE_LEVEL_ORIGINS) {
+        identity->origins_from = result->position;
+        identity->restored_ms = result->time_ms + 1;
+    }
+    identity->level = (uint32_t)result->id;
+}
+
 void catalog_apply(struct catalog *catalog, const struct applied *applied)
 {
     const struct command_result *result = applied->result;
     if (clock_leaps_turns(&catalog->identity.leaps, applied->held))
         clock_leaps_turn(&catalog->identity.leaps, catalog->identity.clock_ms, applied->time_ms);
     catalog->identity.clock_ms = result->time_ms;
+    link_book_apply(&catalog->links, applied, catalog->identity.level);
     if (result->code != 0)
         return;
-    link_book_apply(&catalog->links, applied);
     switch (applied->type) {
     case COMMAND_CLOCK:
         (void)clock_leaps_note_start(&catalog->identity.leaps, applied->clock_started_ms);
@@ -399,7 +409,7 @@ void catalog_apply(struct catalog *catalog, const struct applied *applied)
         catalog->identity.id_spaces = id_spaces_one(applied->init.id_space);
         break;
     case COMMAND_LEVEL:
-        catalog->identity.level = (uint32_t)result->id;
+        apply_level(&catalog->identity, result);
         break;
     case COMMAND_TOPIC_CREATE:
         apply_topic(catalog, applied);
@@ -527,42 +537,19 @@ const struct link_book *catalog_links(const struct catalog *catalog)
     return &catalog->links;
 }
 
-static int compare_words(struct slice a, struct slice b)
+uint32_t catalog_list_links(const struct catalog *catalog, uint64_t since_ms, struct arena *arena,
+                            struct link_view **ret_links)
 {
-    int order = memcmp(a.data, b.data, a.length < b.length ? a.length : b.length);
-    return order != 0 ? order : compare_texts(a, b);
+    uint32_t count = link_book_list(&catalog->links, since_ms, arena, ret_links);
+    for (struct link_view *link = *ret_links; link < *ret_links + count; link++)
+        link->topic = catalog_topic(catalog, link->mark->key.topic_id)->options.name;
+    return count;
 }
 
-static int compare_sites(const struct link_view *a, const struct link_view *b)
+uint64_t catalog_origins_from(const struct catalog *catalog)
 {
-    int order = compare_words(a->topic, b->topic);
-    return order != 0 ? order : compare_words(a->mark->site, b->mark->site);
-}
-
-static int compare_links(const void *one, const void *other)
-{
-    const struct link_view *a = one;
-    const struct link_view *b = other;
-    int order = compare_sites(a, b);
-    return order != 0 ? order
-                      : (a->mark->contact_ms < b->mark->contact_ms) -
-                            (a->mark->contact_ms > b->mark->contact_ms);
-}
-
-uint32_t catalog_list_links(const struct catalog *catalog, struct arena *arena,
-                            const struct link_view **ret_links)
-{
-    const struct link_book *book = catalog_links(catalog);
-    struct link_view *links = arena_take(arena, book->count * sizeof *links + 1);
-    for (size_t i = 0; i < book->count; i++)
-        links[i] = (struct link_view){
-            .mark = book->marks[i],
-            .topic = catalog_topic(catalog, book->marks[i]->key.topic_id)->options.name};
-    qsort(links, book->count, sizeof *links, compare_links);
-    for (size_t i = 0; i < book->count; i++)
-        links[i].is_newest = i == 0 || compare_sites(&links[i - 1], &links[i]) != 0;
-    *ret_links = links;
-    return (uint32_t)book->count;
+    return catalog->identity.level >= FEATURE_LEVEL_ORIGINS ? catalog->identity.origins_from
+                                                            : UINT64_MAX;
 }
 
 const struct cluster_identity *catalog_identity(const struct catalog *catalog)

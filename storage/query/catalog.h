@@ -59,9 +59,11 @@ uint32_t catalog_publishers(const struct catalog *catalog);
 
 /* Returns the marks of links. */
 const struct link_book *catalog_links(const struct catalog *catalog);
-/* Lists them by topic and site, the newest first, and returns their number. */
-uint32_t catalog_list_links(const struct catalog *catalog, struct arena *arena,
-                            const struct link_view **ret_links);
+/* As link_book_list(), with the names of the topics. */
+uint32_t catalog_list_links(const struct catalog *catalog, uint64_t since_ms, struct arena *arena,
+                            struct link_view **ret_links);
+/* Returns the first id whose message leaves by a link with an origin id (provenance.h). */
+uint64_t catalog_origins_from(const struct catalog *catalog);
 
 /* Returns the cluster's identity; without id spaces until INIT is applied. */
 const struct cluster_identity *catalog_identity(const struct catalog *catalog);

@@ -1,9 +1,11 @@
 #include "storage/query/link_book.h"
 
+#include "storage/model/feature_level.h"
 #include "storage/query/view.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 /* ---- The marks ---- */
 
@@ -36,10 +38,36 @@ const struct link_mark *link_book_find(const struct link_book *book, const struc
     return at == book->count || is_before(key, &book->marks[at]->key) ? NULL : book->marks[at];
 }
 
-static void drop(struct link_book *book, size_t at)
+static struct link_range range_of(const struct link_book *book, struct link_key first,
+                                  struct link_key last)
 {
-    free(book->marks[at]);
-    memmove(book->marks + at, book->marks + at + 1, (--book->count - at) * sizeof(void *));
+    size_t from = place_of(book, &first);
+    size_t end = place_of(book, &last) + (link_book_find(book, &last) != NULL);
+    return (struct link_range){from == end ? NULL : book->marks + from, end - from};
+}
+
+struct link_range link_book_of_topic(const struct link_book *book, uint32_t topic_id)
+{
+    return range_of(book, (struct link_key){topic_id, 0, 0},
+                    (struct link_key){topic_id, UINT64_MAX, UINT32_MAX});
+}
+
+struct link_range link_book_of_space(const struct link_book *book, uint32_t topic_id,
+                                     uint64_t id_space)
+{
+    return range_of(book, (struct link_key){topic_id, id_space, 0},
+                    (struct link_key){topic_id, id_space, UINT32_MAX});
+}
+
+static void drop(struct link_book *book, struct link_range range)
+{
+    if (range.count == 0)
+        return;
+    size_t at = (size_t)(range.marks - book->marks);
+    for (size_t i = 0; i < range.count; i++)
+        free(range.marks[i]);
+    book->count -= range.count;
+    memmove(book->marks + at, book->marks + at + range.count, (book->count - at) * sizeof(void *));
 }
 
 /* Keeps a copy of the row behind the struct that borrows from it. */
@@ -79,120 +107,125 @@ int link_book_load(struct link_book *book, struct view *view, const struct table
     return rc == ERR_END ? 0 : rc;
 }
 
-void link_book_apply(struct link_book *book, const struct applied *applied)
+/* As link_apply() does for a request that its topic has no room for. */
+static void note_contact(struct link_book *book, struct slice row)
 {
+    struct link_mark mark;
+    if (link_mark_decode(row, &mark) == 0 && link_book_find(book, &mark.key) != NULL)
+        book->marks[place_of(book, &mark.key)]->contact_ms = mark.contact_ms;
+}
+
+void link_book_apply(struct link_book *book, const struct applied *applied, uint32_t level)
+{
+    int code = applied->result->code;
     if (applied->type == COMMAND_MESSAGES && applied->messages.link.length > 0) {
-        keep(book, applied->messages.link);
-    } else if (applied->type == COMMAND_LINK_FORGET) {
-        if (link_book_find(book, &applied->link_forget) != NULL)
-            drop(book, place_of(book, &applied->link_forget));
-    } else if (applied->type == COMMAND_TOPIC_DELETE) {
-        const struct link_key first = {.topic_id = applied->topic_delete.topic_id};
-        size_t at = place_of(book, &first);
-        while (at < book->count && book->marks[at]->key.topic_id == first.topic_id)
-            drop(book, at);
+        if (code == 0)
+            keep(book, applied->messages.link);
+        if (code == ERR_NO_SPACE && level >= FEATURE_LEVEL_ORIGINS)
+            note_contact(book, applied->messages.link);
+    } else if (code == 0 && applied->type == COMMAND_LINK_FORGET) {
+        drop(book, range_of(book, applied->link_forget, applied->link_forget));
+    } else if (code == 0 && applied->type == COMMAND_TOPIC_DELETE) {
+        drop(book, link_book_of_topic(book, applied->topic_delete.topic_id));
     }
 }
 
 void link_book_close(struct link_book *book)
 {
-    while (book->count > 0)
-        drop(book, book->count - 1);
+    drop(book, (struct link_range){book->marks, book->count});
     free(book->marks);
 }
 
-const struct link_mark *link_book_victim(const struct link_book *book, const struct link_key *key,
-                                         struct slice site)
+const struct link_mark *link_book_spare(const struct link_book *book, uint64_t now_ms)
 {
-    const struct link_mark *victim = NULL;
-    bool of_site = false;
-    if (book->count < BOUND_LINKS || link_book_find(book, key) != NULL)
-        return NULL;
     for (size_t i = 0; i < book->count; i++) {
         const struct link_mark *mark = book->marks[i];
-        bool is_own = slice_equal(mark->site, site);
-        if (victim != NULL &&
-            (is_own == of_site ? mark->contact_ms >= victim->contact_ms : of_site))
-            continue;
-        victim = mark;
-        of_site = is_own;
+        const struct link_mark *next = i + 1 < book->count ? book->marks[i + 1] : NULL;
+        bool was_made_again = next != NULL && next->key.topic_id == mark->key.topic_id &&
+                              next->key.id_space == mark->key.id_space &&
+                              next->site_topic_id == mark->site_topic_id &&
+                              next->created_ms >= mark->contact_ms;
+        if ((mark->replaced || was_made_again) &&
+            link_silent_ms(mark->contact_ms, mark->beat_seconds, 0) < now_ms)
+            return mark;
     }
-    return victim;
+    return NULL;
 }
 
-/* ---- Requests ---- */
+/* ---- The list ---- */
 
-/* A publisher that was deleted and made again sends the messages of its topic once more. So a new
- * link begins at the highest position of its forerunners. */
-static struct link_mark first_mark(const struct link_book *book, struct link_key key,
-                                   uint32_t site_topic_id, uint64_t now_ms)
+static int compare(uint64_t a, uint64_t b)
 {
-    struct link_mark mark = {
-        .key = key, .site_topic_id = site_topic_id, .created_ms = now_ms, .young = true};
-    key.publisher_id = 0;
-    for (size_t at = place_of(book, &key); at < book->count; at++) {
-        const struct link_mark *other = book->marks[at];
-        if (other->key.topic_id != key.topic_id || other->key.id_space != key.id_space)
-            break;
-        if (other->site_topic_id == site_topic_id && other->reached > mark.reached)
-            mark.reached = other->reached;
+    return (a > b) - (a < b);
+}
+
+static int compare_views(const void *one, const void *other)
+{
+    const struct link_view *a = one;
+    const struct link_view *b = other;
+    if (a->site_hash != b->site_hash)
+        return compare(a->site_hash, b->site_hash);
+    if (a->mark->key.topic_id != b->mark->key.topic_id)
+        return compare(a->mark->key.topic_id, b->mark->key.topic_id);
+    return compare(b->mark->created_ms, a->mark->created_ms);
+}
+
+/* Returns whether a link that began after the last contact of links[at] does its work: one of the
+ * same topic, or of a site that was restored or installed anew. Such ones come before it. */
+static bool is_earlier(const struct link_view *links, uint32_t first, uint32_t at)
+{
+    const struct link_mark *mark = links[at].mark;
+    for (uint32_t i = first; i < at && links[i].mark->created_ms >= mark->contact_ms; i++)
+        if (links[i].mark->installation != mark->installation ||
+            links[i].mark->site_topic_id == mark->site_topic_id)
+            return true;
+    return false;
+}
+
+/* Only one link of a site reports often. If none is heard in its time, all are silent. */
+static void judge_site(struct link_view *links, uint32_t count, uint64_t since_ms)
+{
+    uint64_t contact_ms = 0;
+    uint32_t beat_seconds = UINT32_MAX;
+    for (uint32_t at = 0, first = 0; at < count; at++) {
+        const struct link_mark *mark = links[at].mark;
+        if (mark->key.topic_id != links[first].mark->key.topic_id)
+            first = at;
+        links[at].is_earlier = is_earlier(links, first, at);
+        if (mark->contact_ms > contact_ms)
+            contact_ms = mark->contact_ms;
+        if (!links[at].is_earlier && mark->beat_seconds < beat_seconds)
+            beat_seconds = mark->beat_seconds;
     }
-    return mark;
+    /* A link that reports more often than usual speaks only for itself. */
+    if (beat_seconds < LINK_BEAT_SECONDS)
+        beat_seconds = LINK_BEAT_SECONDS;
+    uint64_t site_ms = link_silent_ms(contact_ms, beat_seconds, since_ms);
+    for (uint32_t at = 0; at < count; at++) {
+        const struct link_mark *mark = links[at].mark;
+        uint64_t own_ms = link_silent_ms(mark->contact_ms, mark->beat_seconds, since_ms);
+        links[at].silent_ms =
+            own_ms < site_ms || mark->beat_seconds == UINT32_MAX ? own_ms : site_ms;
+    }
 }
 
-static void encode_line(struct encoder *out, const struct link_mark *mark,
-                        const struct link_line *line, bool is_marked, struct encoder scratch[2])
+uint32_t link_book_list(const struct link_book *book, uint64_t since_ms, struct arena *arena,
+                        struct link_view **ret_links)
 {
-    struct message message = line->message;
-    struct provenance provenance = line->provenance;
-    scratch[0].length = scratch[1].length = 0;
-    encoder_bytes(&scratch[0], mark->site);
-    if (provenance.origin.length > 0)
-        encoder_u8(&scratch[0], '/');
-    encoder_bytes(&scratch[0], provenance.origin);
-    provenance.origin = encoder_slice(&scratch[0]);
-    provenance.maybe_duplicate = is_marked;
-    provenance_encode(&scratch[1], &provenance);
-    message.provenance = encoder_slice(&scratch[1]);
-    message.topic_id = mark->key.topic_id;
-    /* It was due at the site. If it waited for this clock, too, it would lose its place. */
-    if (message.schedule_ms > mark->contact_ms)
-        message.schedule_ms = mark->contact_ms;
-    message_encode(out, &message);
-}
-
-static void encode_command(struct encoder *out, const struct link_mark *mark,
-                           const struct link_arrival *arrival, const enum link_verdict *verdicts)
-{
-    struct encoder scratch[2] = {0};
+    struct link_view *links = arena_take(arena, book->count * sizeof *links + 1);
     uint32_t count = 0;
-    for (uint32_t i = 0; i < arrival->count; i++)
-        count += verdicts[i] != LINK_SKIP;
-    link_mark_encode(&scratch[0], mark);
-    size_t begun =
-        command_messages_begin_linked(out, mark->contact_ms, encoder_slice(&scratch[0]), count);
-    for (uint32_t i = 0; i < arrival->count; i++)
-        if (verdicts[i] != LINK_SKIP)
-            encode_line(out, mark, &arrival->lines[i], verdicts[i] == LINK_STORE_MARKED, scratch);
-    command_end(out, begun);
-    encoder_close(&scratch[0]);
-    encoder_close(&scratch[1]);
-}
-
-bool link_book_command(const struct link_book *book, uint32_t topic_id,
-                       const struct link_arrival *arrival, const struct id_spaces *spaces,
-                       uint64_t now_ms, struct encoder *out)
-{
-    const struct link_head *head = &arrival->head;
-    const struct link_key key = {topic_id, head->id_space, head->publisher_id};
-    const struct link_mark *known = link_book_find(book, &key);
-    struct link_mark mark = known != NULL ? *known : first_mark(book, key, head->topic_id, now_ms);
-    enum link_verdict verdicts[BOUND_OPEN_POSITIONS];
-    struct encoder prints = {0};
-    assert(arrival->count <= BOUND_OPEN_POSITIONS);
-    bool is_taken = link_judge(&mark, arrival, spaces, now_ms, &prints, verdicts);
-    if (is_taken)
-        encode_command(out, &mark, arrival, verdicts);
-    encoder_close(&prints);
-    return is_taken;
+    for (size_t i = 0; i < book->count; i++) {
+        const struct link_mark *mark = book->marks[i];
+        if (!mark->replaced)
+            links[count++] = (struct link_view){
+                .mark = mark, .site_hash = XXH3_64bits(mark->site.data, mark->site.length)};
+    }
+    qsort(links, count, sizeof *links, compare_views);
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && links[end].site_hash == links[first].site_hash)
+            end++;
+        judge_site(links + first, end - first, since_ms);
+    }
+    *ret_links = links;
+    return count;
 }

@@ -1,7 +1,5 @@
 /* link_book.h - the marks of all links (model/link_mark.h), in memory: a part of the catalog.
- *
- * The leader judges a request by them, and proposes the messages together with the new mark. Apply
- * refuses both if the mark has changed meanwhile (apply_link.c).
+ * link_intake.h judges requests by them.
  * Thread: the loop. */
 #ifndef POSTOFFICE_STORAGE_LINK_BOOK_H
 #define POSTOFFICE_STORAGE_LINK_BOOK_H
@@ -22,22 +20,27 @@ struct link_book {
 /* Loads the marks of the topics that are in the table. */
 int link_book_load(struct link_book *book, struct view *view, const struct table *topics,
                    struct error *error);
-/* Follows a command that was carried out. */
-void link_book_apply(struct link_book *book, const struct applied *applied);
+/* Follows a command that was applied at this feature level, whatever its result. */
+void link_book_apply(struct link_book *book, const struct applied *applied, uint32_t level);
 void link_book_close(struct link_book *book);
 
-/* Returns NULL if there is none. Valid until the next command. */
+/* Returns NULL if there is none. This and the following borrow until the next command. */
 const struct link_mark *link_book_find(const struct link_book *book, const struct link_key *key);
 
-/* Appends the MESSAGES command for a request to this topic. Returns false, and appends nothing, if
- * the request is behind its mark. */
-bool link_book_command(const struct link_book *book, uint32_t topic_id,
-                       const struct link_arrival *arrival, const struct id_spaces *spaces,
-                       uint64_t now_ms, struct encoder *out);
+struct link_range {
+    struct link_mark *const *marks;
+    size_t count;
+};
+/* Return the marks of a topic, and those of them with this id space in their key. */
+struct link_range link_book_of_topic(const struct link_book *book, uint32_t topic_id);
+struct link_range link_book_of_space(const struct link_book *book, uint32_t topic_id,
+                                     uint64_t id_space);
 
-/* Returns the mark that must be forgotten before this one is stored, or NULL: the one that has been
- * silent longest, of the same site if that has any, so that no token can push the others out. */
-const struct link_mark *link_book_victim(const struct link_book *book, const struct link_key *key,
-                                         struct slice site);
+/* Lists the links, without their topics' names, and returns their number. Those of one site and topic
+ * are neighbours. Silence counts from `since_ms` at the earliest. */
+uint32_t link_book_list(const struct link_book *book, uint64_t since_ms, struct arena *arena,
+                        struct link_view **ret_links);
+/* Returns a mark whose link has gone on with another one, or NULL. */
+const struct link_mark *link_book_spare(const struct link_book *book, uint64_t now_ms);
 
 #endif

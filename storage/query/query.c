@@ -14,6 +14,8 @@ int query_identity(struct view *view, struct cluster_identity *ret, struct error
         return rc;
     memcpy(ret->cluster_id, row.cluster_id, sizeof ret->cluster_id);
     ret->clock_ms = row.clock_ms;
+    ret->restored_ms = row.restored_ms;
+    ret->origins_from = row.origins_from;
     rc = record_get_id_spaces(&view->transaction, &row, &ret->id_spaces, error);
     if (rc == 0)
         rc = record_get_leaps(&view->transaction, &ret->leaps, error);

@@ -29,6 +29,8 @@ struct cluster_identity {
     uint32_t level;             /* feature_level.h */
     uint64_t clock_ms;          /* The log's clock. */
     struct clock_leaps leaps;
+    uint64_t restored_ms; /* These two are as in struct global_row. */
+    uint64_t origins_from;
 };
 int query_identity(struct view *view, struct cluster_identity *ret, struct error *error);
 

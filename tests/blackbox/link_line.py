@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import shutil
 
 from node import wait_until
 from receiver import Receiver, Reply
@@ -17,6 +18,7 @@ class Line(Receiver):
         self.loses_all = False  # All answers that say 200.
         self.answers_to_lose = 0  # Of requests that have stored something.
         self.answers = []
+        self.reply = None  # What it answers in place of the centre.
 
     @property
     def base(self):
@@ -28,6 +30,8 @@ class Line(Receiver):
         return self.centre.request("POST", request.path, request.body, headers, quiet=True)
 
     def _pass_on(self, request):
+        if self.reply is not None:
+            return self.reply
         try:
             answer = self.send(request)
         except (OSError, http.client.HTTPException):
@@ -83,6 +87,22 @@ def stored(node, topic):
         for each in listed(node, topic)
         for payload in [json.loads(each["preview"])]
     ]
+
+
+def booked(node, topic):
+    """The small payloads that a receiver acts on, which drops marked messages that it knows."""
+    known, found = set(), []
+    for each in listed(node, topic):
+        if not (each["link"]["maybe_duplicate"] and each["link"]["origin_id"] in known):
+            found.append(json.loads(each["preview"]))
+        known.add(each["link"]["origin_id"])
+    return found
+
+
+def copy_disk(source, target):
+    """Replaces one data directory with a copy of another."""
+    shutil.rmtree(target, ignore_errors=True)
+    shutil.copytree(source, target)
 
 
 def links(centre, topic):

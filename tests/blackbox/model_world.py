@@ -12,6 +12,7 @@ import time
 from datetime import datetime, timezone
 from pathlib import Path
 
+from link_line import copy_disk
 from node import PATIENCE, environment, wait_until
 from receiver import Receiver, Reply, Request
 from test_clock import REAL_MONOTONIC, library
@@ -70,6 +71,22 @@ class Site:
         shutil.rmtree(self.node.directory)
         self.offline("restore", "-", stdin=backup)
         self.restored = True
+
+    @contextlib.contextmanager
+    def copied(self):
+        """A copy of the disk runs for a while. For a centre, the site is then set back."""
+        own = self.node.directory
+        aside = own.with_name(own.name + "-aside")
+        self.stop()
+        copy_disk(own, aside)
+        try:
+            self.start()
+            yield
+            self.stop(kill=True)
+            copy_disk(aside, own)
+        finally:
+            shutil.rmtree(aside)
+        self.start()
 
     def forget_restore(self):
         """Begins anew, because a restored log has a large segment, which makes each start slow."""
@@ -197,7 +214,10 @@ class LinkTarget:
 
     def accepted(self):
         stored = self.centre.search(f"topic={self.name}")
-        return [json.loads(each["preview"])["n"] for each in stored]
+        numbers = [json.loads(each["preview"])["n"] for each in stored]
+        ids = {(each["link"]["origin_id"], number) for each, number in zip(stored, numbers)}
+        assert len(ids) == len(dict(ids)) == len(set(numbers)), f"origin ids and messages: {ids}"
+        return [number for number in numbers if number > 0]  # The others are those of copies.
 
     def close(self):
         self.centre.ask("DELETE", self.path)

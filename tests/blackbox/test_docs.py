@@ -319,6 +319,19 @@ def test_sites(machine):
     assert "active" in machine.run(f"{centre}{site}{known}\n{forget}")
     wait_until(lambda: "receipt" in heard(), "the receiver has the message")
 
+    (proxy,) = blocks("docs/sites.md", "nginx")
+    proxy = proxy.replace("10.0.0.3", "127.0.0.1").replace("10.0.0.", "127.0.1.")  # One is up.
+    (machine.home / "nginx.conf").write_text(f"daemon off; events {{}} http {{ {proxy} }}")
+    machine.run(
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=host"
+        " -keyout key.pem -out chain.pem"
+    )
+    machine.start("nginx -c $PWD/nginx.conf")
+    ask = "curl -s -w '%{http_code}' --cacert chain.pem https://host"
+    machine.run(f"until {ask}/; do sleep 0.1; done")
+    assert "<center>nginx" in machine.run(f"{ask}/api/topics")
+    assert machine.run(f"{ask}/api/topics/sales/link -d x").endswith("401")
+
 
 def test_pubsub(machine):
     (text,) = blocks("docs/pubsub.md")

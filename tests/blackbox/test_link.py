@@ -106,13 +106,14 @@ def test_every_field_arrives_and_targets_see_the_site(site, centre, topic, linke
     assert request.body == payload.encode()
     assert request.headers["traceparent"] == TRACE
     assert request.headers["postoffice-origin"] == topic
-    assert request.headers["postoffice-origin-id"] == first["public_id"]
+    assert request.headers["postoffice-origin-public-id"] == first["public_id"]
     assert request.headers["postoffice-origin-received-at"] == first["received_at"]
     assert not request.marked
     there = centre.message(request.message_id)
     assert (there["key"], there["attributes"]) == ("k", {"é": "b"})
     assert there["link"] == {
         "origin": topic,
+        "origin_id": request.headers["postoffice-origin-id"],
         "public_id": first["public_id"],
         "received_at": first["received_at"],
         "maybe_duplicate": False,
@@ -136,6 +137,7 @@ def test_a_binary_body_from_an_inbox_arrives_byte_for_byte(site, centre, topic, 
     (request,) = receiver.wait_requests(1)
     assert request.body == body
     assert {name: request.headers[name] for name in headers} == headers
+    assert request.headers["postoffice-received-at"] == listed(site, topic)[0]["received_at"]
 
 
 def test_lost_answers_store_nothing_twice(site, centre, line, topic, linked):
@@ -292,7 +294,7 @@ def test_sites_that_share_a_token_restored_copied_or_new_lose_nothing(
     shutil.copytree(tmp_path / "disk", shop.directory)
     send(shop.start(), "copied")
     send(shop, "copied 2", "copied 3")
-    assert stored(centre, topic)[3:] == [["old"], ["copied"], ["copied 2"], "copied 3"]
+    assert stored(centre, topic)[3:] == [["old"], "copied", "copied 2", "copied 3"]
 
     restored = new_node(start=False)
     restore(tmp_path / "shop.backup", restored)

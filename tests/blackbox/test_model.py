@@ -127,7 +127,7 @@ class Life(RuleBasedStateMachine):
         self.numbers = itertools.count(1)
         self.published = []
         self.erased = []  # Texts that no backup and no compacted file may have.
-        self.budget = {"restore": 1, "compact": 2, "restart": 6}  # These take the most time.
+        self.budget = {"restore": 1, "compact": 2, "restart": 6, "run_a_copy": 1}  # These are slow.
         body = {"name": self.name, "inbox": "github", "inbox_secret": SECRET}
         site.ask("POST", "/api/topics", {**body, "indexed_fields": ["/bad"]})
 
@@ -438,6 +438,23 @@ class Life(RuleBasedStateMachine):
             self.site.days_ahead += 1
             self.topic.pass_night()
         self.site.start()
+
+    @step(batch=st.lists(letters, min_size=3, max_size=3))
+    def run_a_copy(self, batch):
+        """It sends other messages with the ids that the next ones get."""
+        links = [each for each in self.topic.publishers if each.link and not each.paused]
+        links = [each for each in links if each.target == "up"]
+        if not links:
+            return
+        with self.site.copied():
+            for other in set(self.topic.publishers) - set(links):
+                self.tell("POST", f"/api/publishers/{other.id}/pause")
+            for tenant in "abcabc":
+                body = {"payload": {"n": -next(self.numbers)}, "attributes": {TENANT: tenant}}
+                self.site.ask("POST", "/api/messages", {"topic": self.name, **body})
+            for each in links:
+                self.site.node.wait_backlog(each.id)
+        self._publish(batch)
 
     @step()
     def compact(self):

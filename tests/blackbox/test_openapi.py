@@ -208,7 +208,7 @@ def test_what_is_sent_is_what_is_described(node, receiver):
         "postoffice-query",
         "postoffice-maybe-duplicate",
         "postoffice-received-at",
-        *(f"postoffice-origin{end}" for end in ("", "-id", "-received-at")),
+        *(f"postoffice-origin{end}" for end in ("", "-id", "-public-id", "-received-at")),
     }
 
 

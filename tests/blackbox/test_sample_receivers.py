@@ -73,10 +73,10 @@ def sample(source, tmp_path):
         yield started
 
 
-def signed(key, body, sent):
-    digest = hmac.digest(key, f"msg_1.{sent}.".encode() + body, "sha256")
+def signed(key, body, sent, message="msg_1"):
+    digest = hmac.digest(key, f"{message}.{sent}.".encode() + body, "sha256")
     return {
-        "webhook-id": "msg_1",
+        "webhook-id": message,
         "webhook-timestamp": str(sent),
         "webhook-signature": "v1," + base64.b64encode(digest).decode(),
     }
@@ -115,6 +115,16 @@ def test_messages_and_replays_are_processed_once(node, receiver, sample):
     for _ in range(2):
         assert send(port, again.body, dict(again.headers)) < 300
         assert processed() == ["1"] * 4, "a replay that arrives twice is processed once"
+
+
+def test_a_marked_copy_from_a_link_is_dropped_by_its_origin_id(sample):
+    port, processed = sample
+    marked = {"postoffice-maybe-duplicate": "true"}
+    for number, origin, mark in [(1, "a", {}), (2, "a", marked), (3, "b", marked), (4, "b", {})]:
+        body = str(number).encode()
+        headers = signed(KEY, body, int(time.time()), f"msg_{number}")
+        assert send(port, body, {**headers, "postoffice-origin-id": origin, **mark}) < 300
+    assert processed() == ["1", "3", "4"]
 
 
 def test_wrong_requests_are_refused(node, receiver, sample):

@@ -1,7 +1,7 @@
 """Publishers of every kind behind a router that spoils their lines, while an operator works and
 nodes restart. A seed decides the weather, the messages and the operator's steps.
 
-    three nodes, TLS between them --- router --- a near site
+    three nodes, TLS between them --- router --- a near site, with two shops
         |                                    |-- another one
     this process: the client,                `-- a far one, with delay, jitter and a link's centre
     and a target on a good line
@@ -28,6 +28,7 @@ from node import SANITIZED, SEED, Node, wait_until
 from raw_receiver import RawReceiver
 from router import FAULTS, SITES, Router, inside
 from test_cluster_tls import tls_flags
+from weather_shops import TOPIC, Shops
 from weather_targets import KINDS, Targets
 
 pytestmark = [pytest.mark.own_suite, pytest.mark.sanitize, pytest.mark.cluster, pytest.mark.long]
@@ -91,6 +92,7 @@ class World:
         for node in [*self.nodes, self.centre]:
             stack.callback(node.remove)
             stack.callback(lambda node=node: node.process and node.kill())
+        self.shops = Shops(stack, self.sites[0], folder)
         self.publishers = []
         self.ids = []  # Of the messages, by their numbers.
         self.kept = 0  # Messages that the origin host has got.
@@ -228,6 +230,8 @@ class World:
     def link(self):
         with self.at_centre():
             self.centre.start().topic("orders")
+            self.centre.topic(TOPIC)
+        self.shops.open(self.centre.url)
         target = f"{self.centre.url}/api/topics/orders"
         made = self.create("link", type="postoffice", target=target, seconds_timeout=3)
         with self.at_centre():
@@ -280,6 +284,10 @@ def live_through_the_weather(world, good):
         now[site] = next(weathers)
         world.set_weather(site, now[site])
         world.late_names = "delays DNS" in now.values()
+        world.shops.sell()
+        if step == STEPS // 2:
+            world.say("a shop is set back")
+            world.shops.set_back()
         world.keep_at_origin()
         if step % 3 == 0:
             world.poll_origin()
@@ -370,6 +378,7 @@ def check_link(world):
     with world.at_centre():
         wait_until(world.centre.ready, "the centre is ready")
         stored = listed(world.centre, "orders")
+        world.shops.check(world.centre)
     numbers = [int(re.search(r"\d+", each["preview"])[0]) for each in stored]
     assert numbers == list(range(len(world.ids)))
     assert not [each for each in stored if each["link"]["maybe_duplicate"]]
@@ -429,6 +438,7 @@ def test_promises_hold_in_any_weather(world):
         world.set_weather(site, "is clear")
     world.delete(dead)
     wait_for_all(world)
+    world.shops.close()
     world.say("everything has arrived")
     assert forward.stop() == 0
 

@@ -2,7 +2,6 @@
 
 #include "base/memory.h"
 #include "ledger_internal.h"
-#include "link.h"
 #include "trace.h"
 
 #include <stdlib.h>
@@ -175,7 +174,7 @@ static void tell(struct world *world, const struct command *command,
     case COMMAND_MESSAGES:
         record_messages(world, command, result);
         if ((command->flags & COMMAND_LINKED) != 0)
-            link_stored(world, command);
+            world->options.stored(world, command);
         break;
     case COMMAND_RELEASE:
         record_release(world, result);

@@ -1,4 +1,4 @@
-/* Does the work of src/targets/link_target.c and src/api/service_link.c, without I/O. */
+/* Does the work of src/targets/link_target.c, without I/O. */
 #include "link.h"
 
 #include "base/memory.h"
@@ -7,7 +7,6 @@
 #include "trace.h"
 #include "world.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { TIMEOUT_MS = 1000, LATE_MS_MOST = 4000, POISON = 17 };
@@ -144,9 +143,10 @@ static void on_answer(struct event *event)
 
 /* ---- At the centre ---- */
 
-static void answer(struct link *link, struct request *request, uint16_t status,
-                   struct link_answer told)
+static void answer(struct world *centre, uint32_t number, uint16_t status, struct link_answer told)
 {
+    struct link *link = centre->options.link;
+    struct request *request = link->requests[number - 1];
     struct dice *dice = &link->centre.dice;
     struct node *sender = request->sender;
     if (!sender->up || sender->boot != request->boot ||
@@ -161,89 +161,33 @@ static void answer(struct link *link, struct request *request, uint16_t status,
     node_schedule(sender, &packet->event, dice_between(dice, 2, 30));
 }
 
-static void on_applied(void *context, uint64_t number, int code, uint64_t index,
-                       const struct command_result *result)
+static void on_arrival(struct event *event)
 {
-    struct node *node = context;
-    struct link *link = node->world->options.link;
-    struct request *request = link->requests[number];
-    struct link_answer told = {0};
-    (void)index;
-    if (code != 0 || result->code != 0) {
-        answer(link, request, code == 0 ? 429 : code == ERR_UNKNOWN_OUTCOME ? 504 : 503, told);
-        return;
-    }
-    const struct link_key key = {
-        catalog_topic_named(node->catalog, slice_text(topic_of(request)))->id,
-        request->head.id_space, request->head.publisher_id};
-    const struct link_mark *mark = link_book_find(catalog_links(node->catalog), &key);
-    told.reached = mark->reached;
-    if (mark->lost_upto != 0)
-        oracle_violate(node->world, "link %u: a centre that has lost nothing asks for a replay",
-                       key.publisher_id);
-    answer(link, request, 200, told);
-}
-
-static void take(struct link *link, struct node *node, struct request *request, uint32_t topic_id)
-{
+    const struct request *request = ((struct packet *)event)->request;
+    struct node *node = event->owner;
     struct link_line lines[CHUNK_MAX];
     struct link_line line;
-    struct encoder command = {0};
     struct slice body = encoder_slice(&request->body);
-    char site[16];
-    snprintf(site, sizeof site, "%u", request->number); /* So link_stored() finds the request. */
     struct link_arrival arrival = {
-        .lines = lines, .topic = slice_text(topic_of(request)), .site = slice_text(site)};
+        .lines = lines, .topic = slice_text(topic_of(request)), .site = slice_text("site")};
+    free(event);
     int rc = link_head_next(&body, &arrival.head);
     for (uint32_t i = 0; rc == 0 && (rc = link_line_next(&body, &line)) == 0; i++)
         if (!request->refused[i])
             lines[arrival.count++] = line;
     if (rc != ERR_END)
         oracle_violate(node->world, "a request of a link cannot be read");
-    if (link_book_command(catalog_links(node->catalog), topic_id, &arrival,
-                          &catalog_identity(node->catalog)->id_spaces, node_wall_ms(node),
-                          &command)) {
-        proposer_add(node->proposer, encoder_slice(&command), on_applied, node, request->number);
-        if (request->number % 2 == 0) /* As at a centre with many links. */
-            proposer_let_wait(node->proposer);
-    } else {
-        answer(link, request, 409, (struct link_answer){.behind = true});
-    }
-    encoder_close(&command);
+    else
+        link_centre_take(node, &arrival);
 }
 
-static void on_arrival(struct event *event)
-{
-    struct packet packet = *(struct packet *)event;
-    struct node *node = event->owner;
-    const struct topic_options options = {.name = slice_text(topic_of(packet.request))};
-    const struct topic *topic = catalog_topic_named(node->catalog, options.name);
-    bool leads = proposer_check(node->proposer, 0) == 0 &&
-                 catalog_identity(node->catalog)->id_spaces.count > 0;
-    free(event);
-    if (leads && topic != NULL) {
-        take(packet.link, node, packet.request, topic->id);
-        return;
-    }
-    if (leads) {
-        command_topic_create_encode(proposer_begin(node->proposer), node_wall_ms(node), &options);
-        proposer_end(node->proposer, NULL, NULL, 0);
-    }
-    answer(packet.link, packet.request, leads ? 404 : 503, (struct link_answer){0});
-}
-
-/* Finds the node that takes itself for the leader when the request leaves the line. */
 static void on_line_end(struct event *event)
 {
     struct packet *packet = (struct packet *)event;
     struct world *centre = &packet->link->centre;
-    struct node *node = NULL;
-    for (unsigned i = 0; i < centre->count; i++)
-        if (centre->nodes[i].up && centre->nodes[i].leading_term != 0 &&
-            (node == NULL || dice_chance(&centre->dice, 500)))
-            node = &centre->nodes[i];
+    struct node *node = link_centre_leader(centre);
     if (node == NULL) {
-        answer(packet->link, packet->request, 502, (struct link_answer){0});
+        answer(centre, packet->request->number, 502, (struct link_answer){0});
         free(event);
         return;
     }
@@ -259,7 +203,9 @@ static void check_line(struct link *link, const struct request *request,
     uint64_t *stored = &link->stored[id][position];
     bool is_late = !request->head.again && position <= link->last[id];
     trace(&link->site, TRACE_TAKEN, id, position, ++track_of(link, send)->taken, is_marked);
-    if ((*stored != 0 || is_late) && !(is_marked && (request->head.again || request->head.rewinds)))
+    /* One that was never stored need not be marked: a site that was set back sends such ones. */
+    if ((*stored != 0 || is_late) &&
+        !((is_marked || *stored == 0) && (request->head.again || request->head.rewinds)))
         oracle_violate(&link->site, "link %u: position %lu is stored %s%s", id,
                        (unsigned long)position, *stored != 0 ? "once more" : "after a later one",
                        is_marked ? "" : ", unmarked");
@@ -270,7 +216,7 @@ static void check_line(struct link *link, const struct request *request,
         link->last[id] = position;
 }
 
-void link_stored(struct world *centre, const struct command *command)
+static void on_stored(struct world *centre, const struct command *command)
 {
     struct link *link = centre->options.link;
     struct link_mark mark;
@@ -281,7 +227,7 @@ void link_stored(struct world *centre, const struct command *command)
     if (link_mark_decode(command->link, &mark) != 0 ||
         command_messages_decode(command->body, &count, &records) != 0)
         abort(); /* The store has decoded both. */
-    const struct request *request = link->requests[token_of_payload(mark.site)];
+    const struct request *request = link->requests[mark.beat_seconds - 1];
     for (uint32_t i = 0; message_next(&records, &message) == 0; i++) {
         if (!message_provenance(&message, &provenance))
             provenance.id = 0;
@@ -351,7 +297,7 @@ static struct request *request_new(struct node *node, const struct delivery_send
     struct link *link = node->world->options.link;
     struct request *request = memory_new_zeroed(1, sizeof *request);
     link->requests = memory_grow(link->requests, &link->capacity, link->count, sizeof(void *));
-    *request = (struct request){.number = (uint32_t)link->count,
+    *request = (struct request){.number = (uint32_t)link->count + 1,
                                 .sender = node,
                                 .boot = node->boot,
                                 .index = catalog_applied_index(node->catalog),
@@ -361,7 +307,8 @@ static struct request *request_new(struct node *node, const struct delivery_send
         return request;
     request->head = *send->link;
     request->head.id_space = id_space_of(&catalog_identity(node->catalog)->id_spaces, UINT64_MAX);
-    request->has_lines = !request->head.idle;
+    request->head.beat_seconds = request->number;
+    request->has_lines = !send->beat;
     link_head_encode(&request->body, &request->head);
     return request;
 }
@@ -377,7 +324,8 @@ void link_send(struct node *node, const struct delivery_send *send)
                                    .replay_id = send->replay_id,
                                    .doubt = send->doubt,
                                    .message = send->shared->message};
-    const struct link_sender sender = {request->head.id_space, request->head.id_space, send->topic};
+    const struct link_sender sender = {request->head.id_space, request->head.id_space, send->topic,
+                                       catalog_origins_from(node->catalog)};
     oracle_dispatches(node, send->publisher_id);
     request->sends[request->count++] = *send;
     shared_message_ref(send->shared);
@@ -426,6 +374,8 @@ void link_run(const struct sim_options *options, struct sim_result *ret)
     world_open(&link->site, &own, ret);
     own.seed = ~options->seed;
     own.is_centre = true;
+    own.answered = answer;
+    own.stored = on_stored;
     world_open(&link->centre, &own, ret);
     clients_start(&link->site);
     for (unsigned i = 0; i < 2; i++) {

@@ -3,8 +3,9 @@
  * loses, delays and doubles requests, and loses answers. What must hold:
  *
  *   - a message counts as delivered only if the centre has stored it, and once for each replay;
- *   - no message is stored twice, or after a later one, without the mark of a possible duplicate;
- *   - even with the mark only if it was retried or replayed, or its site has insisted. */
+ *   - no message is stored twice without the mark of a possible duplicate;
+ *   - it is stored twice, or after a later one, only if it was retried or replayed, or its site has
+ *     insisted. */
 #ifndef POSTOFFICE_TESTS_SIM_LINK_H
 #define POSTOFFICE_TESTS_SIM_LINK_H
 
@@ -16,12 +17,11 @@ struct node;
 struct world;
 
 sim_script link_run;
+sim_script link_copies_run; /* link_copies.c */
 
 /* Returns whether the publisher with this id is a link. */
 bool link_is_publisher(const struct world *world, uint32_t id);
 /* Takes a message of a request from a node of the site. */
 void link_send(struct node *node, const struct delivery_send *send);
-/* Takes a command of a link that the centre has carried out. */
-void link_stored(struct world *centre, const struct command *command);
 
 #endif

@@ -1,22 +1,27 @@
-/* Rules of a link's centre that can be switched off, as in deliveries.c. */
+/* Rules of links that can be switched off, as in deliveries.c. */
 #include "mutants.h"
 
 #include "storage/apply/apply.h"
+#include "storage/query/link_intake.h"
 
 bool __real_link_judge(struct link_mark *mark, const struct link_arrival *arrival,
-                       const struct id_spaces *spaces, uint64_t now_ms, struct encoder *memory,
-                       enum link_verdict *ret_verdicts);
+                       const struct link_centre *centre, struct link_past others,
+                       struct encoder *memory, enum link_verdict *ret_verdicts);
 bool __wrap_link_judge(struct link_mark *mark, const struct link_arrival *arrival,
-                       const struct id_spaces *spaces, uint64_t now_ms, struct encoder *memory,
-                       enum link_verdict *ret_verdicts);
+                       const struct link_centre *centre, struct link_past others,
+                       struct encoder *memory, enum link_verdict *ret_verdicts);
 bool __wrap_link_judge(struct link_mark *mark, const struct link_arrival *arrival,
-                       const struct id_spaces *spaces, uint64_t now_ms, struct encoder *memory,
-                       enum link_verdict *ret_verdicts)
+                       const struct link_centre *centre, struct link_past others,
+                       struct encoder *memory, enum link_verdict *ret_verdicts)
 {
     struct link_arrival mistaken = *arrival;
     uint64_t reached = mark->reached;
     mistaken.head.rewinds |= mutant_now == MUTANT_LINK_TAKES_OLD;
-    bool is_taken = __real_link_judge(mark, &mistaken, spaces, now_ms, memory, ret_verdicts);
+    if (mutant_now == MUTANT_LINK_NO_SIBLINGS)
+        others = (struct link_past){0};
+    if (mutant_now == MUTANT_LINK_FORGETS_PAST)
+        mark->before.published_ms = 0;
+    bool is_taken = __real_link_judge(mark, &mistaken, centre, others, memory, ret_verdicts);
     for (uint32_t i = 0; is_taken && i < arrival->count; i++) {
         if (mutant_now == MUTANT_LINK_REPEATS && ret_verdicts[i] == LINK_SKIP)
             ret_verdicts[i] = LINK_STORE_MARKED;
@@ -38,4 +43,26 @@ int __wrap_link_apply(struct store *store, const struct command *command, apply_
         return rc;
     result->code = 0;
     return function(store, command, result, error);
+}
+
+bool __real_link_turns_begin(struct link_turns *turns, const struct link_book *book,
+                             const struct link_key *key, const struct link_head *head,
+                             uint64_t number);
+bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_book *book,
+                             const struct link_key *key, const struct link_head *head,
+                             uint64_t number);
+bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_book *book,
+                             const struct link_key *key, const struct link_head *head,
+                             uint64_t number)
+{
+    return mutant_now == MUTANT_LINK_NO_TURNS ||
+           __real_link_turns_begin(turns, book, key, head, number);
+}
+
+uint64_t __real_provenance_origin_space(uint64_t id_space, const struct message *message);
+uint64_t __wrap_provenance_origin_space(uint64_t id_space, const struct message *message);
+uint64_t __wrap_provenance_origin_space(uint64_t id_space, const struct message *message)
+{
+    return mutant_now == MUTANT_LINK_SHARES_IDS ? id_space
+                                                : __real_provenance_origin_space(id_space, message);
 }

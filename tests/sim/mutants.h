@@ -38,6 +38,11 @@
       "a centre skips what is not above its highest position")                                     \
     X(LINK_TAKES_OLD, "link-takes-old", "a centre stores an old request that arrives late")        \
     X(LINK_STALE_MARK, "link-stale-mark", "a centre stores lines that an older mark has judged")   \
+    X(LINK_SHARES_IDS, "link-shares-ids", "a message leaves its site with its public id")          \
+    X(LINK_FORGETS_PAST, "link-forgets-past",                                                      \
+      "a mark forgets what an earlier life of its site has brought")                               \
+    X(LINK_NO_SIBLINGS, "link-no-siblings", "a centre ignores a site's other links of a topic")    \
+    X(LINK_NO_TURNS, "link-no-turns", "a centre judges requests of two such links at once")        \
     X(DEMAND_IGNORED, "demand-ignored", "messages are granted to a receiver that does not poll")   \
     X(PULL_UNASKED, "pull-unasked", "a poll fetches a request unchecked")                          \
     X(POISON_IGNORED, "poison-ignored", "a message that should block is given up")                 \

@@ -490,6 +490,7 @@ void node_crash(struct node *node)
     pullers_crash(node);
     leadership_free(node->leadership);
     proposer_free(node->proposer);
+    link_turns_close(&node->link_turns);
     replica_free(node->replica);
     for (unsigned i = 0; i < NODES_MAX; i++)
         sender_close(&node->senders[i]);

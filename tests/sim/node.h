@@ -26,6 +26,7 @@
 #include "src/replication/proposer.h"
 #include "storage/apply/store.h"
 #include "storage/copy/copy.h"
+#include "storage/query/link_intake.h"
 
 struct world;
 
@@ -113,6 +114,7 @@ struct node {
     struct cluster cluster;
     struct catalog *catalog;
     struct proposer *proposer;
+    struct link_turns link_turns; /* Of a centre. */
     struct leadership *leadership;
     struct node_pull pull;
     struct leadership_transfer leadership_transfer;

@@ -685,6 +685,8 @@ sim_script *sim_script_named(const char *name)
         return run_##script;
     SCRIPTS(X)
 #undef X
+    if (strcmp(name, "link_copies") == 0)
+        return link_copies_run;
     if (strcmp(name, "pull") == 0)
         return pullers_run;
     return strcmp(name, "link") == 0 ? link_run : NULL;

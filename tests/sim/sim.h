@@ -2,7 +2,9 @@
 #ifndef POSTOFFICE_TESTS_SIM_SIM_H
 #define POSTOFFICE_TESTS_SIM_SIM_H
 
+#include "link_centre.h"
 #include "mutants.h"
+#include "storage/model/command.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -16,6 +18,9 @@ struct sim_options {
     const char *directory; /* For the stores. */
     struct link *link;     /* The world is one side of it (link.h); NULL: it is alone. */
     bool is_centre;
+    /* Of a centre: who gets its answers, and the commands of links that it has carried out. */
+    link_answered *answered;
+    void (*stored)(struct world *centre, const struct command *command);
     bool pulls; /* Most targets are pull:// (pullers.h). */
 };
 

@@ -28,6 +28,17 @@ async function waitsAfter(t, answers) {
     return waits
 }
 
+test('a list keeps all rows that have no id, as links and tokens', async (t) => {
+    const pages = [
+        { data: [{ name: 'a' }, { name: 'b' }], next_cursor: 'k' },
+        { data: [{ name: 'c' }], next_cursor: null },
+    ]
+    t.mock.method(globalThis, 'fetch', async () => globalThis.Response.json(pages.shift()))
+    const { askList } = await load('api/request.ts')
+    const names = (await askList('api/tokens', {}, Infinity)).value.data.map((row) => row.name)
+    assert.deepEqual(names, ['a', 'b', 'c'])
+})
+
 const slow = { status: 200, ms: 200 }
 
 test('three slow answers in a row make a page ask less often, until a fast one', async (t) => {

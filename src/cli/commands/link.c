@@ -8,7 +8,7 @@ static const struct grid_column columns[] = {
     {"TOPIC", "topic", VALUE_NAME, 0},     {"SITE", "site", VALUE_NAME, 0},
     {"STATE", "state", VALUE_STATE, 0},    {"CONTACT", "last_contact_at", VALUE_AGE, 0},
     {"STORED", "stored", VALUE_NUMBER, 0}, {"MARKED", "maybe_duplicates", VALUE_NUMBER, 1},
-    {NULL, NULL, VALUE_TEXT, 0},
+    {"LOSS", "loss_at", VALUE_AGE, 2},     {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -25,6 +25,10 @@ static const struct flag list_link_flags[] = {
      .value = "NAME",
      .place = PLACE_QUERY,
      .help = "only the links to this topic"},
+    {.name = "troubled",
+     .kind = FLAG_SWITCH,
+     .place = PLACE_QUERY,
+     .help = "only those that are silent, or have told of a loss within a week"},
     {.include = list_flags},
     {.name = NULL},
 };
@@ -32,7 +36,8 @@ static const struct flag list_link_flags[] = {
 static const struct subcommand command_list = {
     .name = "list",
     .summary = "list the links that lead here, with their last contact",
-    .detail = "A site has the name of its token. MARKED counts possible duplicates.",
+    .detail = "A site has the name of its token. MARKED counts possible duplicates. LOSS is when "
+              "it could not replay all that this centre had lost.",
     .flags = list_link_flags,
     .example = "postoffice link list --topic sales",
     .uses_api = true,

@@ -6,6 +6,7 @@
 #include "src/cli/term/terminal.h"
 #include "status_delays.h"
 #include "status_limits.h"
+#include "status_sites.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -148,8 +149,10 @@ static void show_cluster(struct client *client, const json_t *data, const struct
            (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
     bool local = json_is_null(json_object_get(data, "leader"));
     show_deliveries(client, local);
-    if (!local)
+    if (!local) {
         status_print_limits(client);
+        status_print_sites(client);
+    }
     status_print_delays(client, local);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));

@@ -128,6 +128,20 @@ static bool check_publisher(void *groups, const json_t *publisher)
     return true;
 }
 
+/* The next message of a link would wait, and its centre takes it for silent. */
+static bool check_idle_link(void *groups, const json_t *publisher)
+{
+    const json_t *diagnosis = json_object_get(publisher, "diagnosis");
+    struct delay delay = {0};
+    if (json_count_of(publisher, "backlog") == 0 && diagnosis != NULL &&
+        strcmp(json_text_of(publisher, "type"), "postoffice") == 0 &&
+        take_diagnosis(diagnosis, &delay)) {
+        encoder_print(&delay.list, "publisher list --state circuit_open");
+        add(groups, publisher, &delay);
+    }
+    return true;
+}
+
 /* Without a leader, messages that have no other cause wait for one, and status has said so. */
 static bool check_leaderless(void *groups, const json_t *publisher)
 {
@@ -194,6 +208,9 @@ void status_print_delays(struct client *client, bool local)
                         local ? check_leaderless : check_publisher, groups))
         client_each_row(client, NULL, local ? "/api/topics?consistency=local" : "/api/topics",
                         check_topic, groups);
+    if (!local)
+        client_each_row(client, NULL, "/api/publishers?state=circuit_open", check_idle_link,
+                        groups);
     if (json_object_size(groups) > 0)
         printf("\nWhy messages wait:\n");
     json_object_foreach(groups, cause, group) print_group(group);

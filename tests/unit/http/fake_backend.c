@@ -558,7 +558,7 @@ static void on_metrics(void *context, uint64_t ticket)
                    .metrics = &metrics, .count = 1, .all = publisher(), .activities = &activity}});
 }
 
-static uint32_t on_links(void *context, struct arena *arena, const struct link_view **ret_links)
+static uint32_t on_links(void *context, struct arena *arena, struct link_view **ret_links)
 {
     (void)context;
     (void)arena;
@@ -571,9 +571,10 @@ static void on_link_take(void *context, uint64_t ticket, const struct link_arriv
     answer(context, ticket, (struct backend_result){.published.count = arrival->count});
 }
 
-static const struct link_mark *on_link_find(void *context, struct slice topic,
+static const struct link_mark *on_link_find(void *context, struct slice topic, struct slice site,
                                             const struct link_head *head)
 {
+    (void)site;
     (void)context;
     (void)topic;
     (void)head;

@@ -106,20 +106,20 @@ export async function ask<T>(path: string, asked: Asked = {}): Promise<T> {
 const pageMost = 1000
 
 /** Reads a list until it has `limit` rows or ends. A page of the API may be short, or even
- * empty, and still have a cursor.
+ * empty, and still have a cursor. A row with an `id` that comes again replaces the earlier one.
  * @throws Problem */
-export async function askList<T extends Page<{ id: unknown }>>(
+export async function askList<T extends Page<{ id?: unknown }>>(
     path: string,
     query: Query,
     limit: number,
 ): Promise<Answer<T>> {
-    const rows = new Map<unknown, { id: unknown }>()
+    const rows = new Map<unknown, { id?: unknown }>()
     let cursor = query.cursor
     for (;;) {
         const answer = await askWhole<T>(path, {
             query: { ...query, cursor, limit: Math.min(pageMost, limit - rows.size) },
         })
-        for (const row of answer.value.data) rows.set(row.id, row)
+        for (const row of answer.value.data) rows.set(row.id ?? row, row)
         cursor = answer.value.next_cursor
         if (cursor === null || rows.size >= limit) {
             return { ...answer, value: { ...answer.value, data: [...rows.values()] } }

@@ -1706,7 +1706,7 @@ export interface components {
             /** @description The name of the token that it has shown last. */
             site: string;
             /**
-             * @description silent: no contact for ten times its retry_max_seconds. earlier: another link of this site to this topic has had contact since.
+             * @description silent: it, or its whole site, has missed its reports. earlier: the site has made another link in its place.
              * @enum {unknown}
              */
             state: "active" | "silent" | "earlier";
@@ -1722,6 +1722,11 @@ export interface components {
             first_contact_at: string;
             /** Format: date-time */
             last_contact_at: string;
+            /**
+             * Format: date-time
+             * @description When the site last said that it cannot replay all that this cluster has lost.
+             */
+            loss_at: string | null;
         };
         LinkReceipt: {
             /** @description Lines that are stored now. */
@@ -1730,6 +1735,8 @@ export interface components {
             skipped: number;
             /** @description The highest position that the link has brought. */
             reached: number;
+            /** @description From feature level 6 on: a number that a restore changes. */
+            centre?: number;
             /** @description After a restore: the first position that the site must replay. */
             lost_from?: number;
             /** @description The last one. */
@@ -1744,6 +1751,7 @@ export interface components {
         Provenance: {
             /** @description The names of the tokens that have brought it, the last one first, joined by /. */
             origin: string;
+            origin_id: components["schemas"]["PublicId"];
             public_id: components["schemas"]["PublicId"];
             /** Format: date-time */
             received_at: string;
@@ -3654,6 +3662,8 @@ export interface operations {
                  * @example orders
                  */
                 topic?: components["schemas"]["TopicName"];
+                /** @description Only those that are silent, or have told of a loss within a week. */
+                troubled?: boolean;
             };
             header?: never;
             path?: never;
@@ -5193,8 +5203,10 @@ export interface operations {
                 "postoffice-maybe-duplicate"?: "true";
                 /** @description For a message that has come over a link: the name of its site's token; over several links their names, the last one first, joined by /. */
                 "postoffice-origin"?: string;
-                /** @description Its public id at that site. */
+                /** @description The same for all copies of the message, and for no other one, also if its site's disk was copied or set back. */
                 "postoffice-origin-id"?: components["schemas"]["PublicId"];
+                /** @description Its public id at that site. */
+                "postoffice-origin-public-id"?: components["schemas"]["PublicId"];
                 /** @description When that site has received it. */
                 "postoffice-origin-received-at"?: string;
                 /** @description Id of the replay that it belongs to. */

@@ -25,7 +25,7 @@ function State({ of: state }: { of: Link['state'] }) {
 
 export function Links(props: { topic: string }) {
     const [all, setAll] = useState(false)
-    const page = useResource<Page<Link>>('api/links', { topic: props.topic, limit: 1000 }, { poll: true }).data
+    const page = useResource<Page<Link>>('api/links', { topic: props.topic, limit: Infinity }, { poll: true }).data
         .value
     if (page === undefined || page.data.length === 0) return null
     const links = [...page.data].sort((one, other) => rank[one.state] - rank[other.state])
@@ -39,7 +39,7 @@ export function Links(props: { topic: string }) {
                 kind="stack"
                 live
                 items={all ? links : links.slice(0, few)}
-                id={(link) => `${link.installation}-${link.publisher}`}
+                id={(link) => `${link.site} ${link.installation} ${link.publisher}`}
                 head={
                     <>
                         <th scope="col" class="most">
@@ -64,6 +64,11 @@ export function Links(props: { topic: string }) {
                         </td>
                         <td data-name="State">
                             <State of={link.state} />
+                            {link.loss_at === null ? null : (
+                                <>
+                                    ; could not replay all that was lost here <Time at={link.loss_at} />
+                                </>
+                            )}
                         </td>
                         <td data-name="Last contact">
                             <Time at={link.last_contact_at} />
@@ -82,11 +87,6 @@ export function Links(props: { topic: string }) {
                     <button type="button" onClick={() => setAll(true)}>
                         Show all {count(links.length)}
                     </button>
-                </p>
-            )}
-            {page.next_cursor === null ? null : (
-                <p>
-                    These are the first 1,000. <code>postoffice link list --all</code> has the others.
                 </p>
             )}
         </section>

@@ -17,8 +17,12 @@ test('a link is made in the form, and the centre names its site', async (t) => {
     await form.getByLabel('Target', { exact: true }).fill(`${centre}/api/topics/sales`)
     await press(form, 'Create publisher')
 
+    assert.equal(await post(`${site}/api/topics`, { name: 'refunds' }), 201)
+    const second = { topic: 'refunds', type: 'postoffice', target: `${centre}/api/topics/sales` }
+    assert.equal(await post(`${site}/api/publishers`, second), 201)
+
     const topic = await open(t, centre, 'topics/sales')
     await says(topic, 'Sites that send to it')
-    await says(topic, /anonymous\s+Active/)
+    await says(topic, /anonymous\s+Active[^]*anonymous\s+Active/)
     await says(await open(t, centre, 'messages/1'), /anonymous, which received it/)
 })

@@ -1,7 +1,9 @@
 /* The marks of links: what they let through, and how long they stay. */
 #include "tests/unit/storage/fixture.h"
 
+#include "storage/model/feature_level.h"
 #include "storage/query/catalog.h"
+#include "storage/query/link_intake.h"
 #include "storage/query/view.h"
 #include "storage/repair/repair.h"
 
@@ -16,15 +18,24 @@ struct centre {
     const char *site;
     struct link_head head;
     bool doubt;
+    uint64_t published_ms; /* Of the lines. */
+    uint64_t restored_ms;
 };
 
 static struct command_result apply(struct centre *centre)
 {
     struct slice entry = arena_copy(&centre->fixture.arena, encoder_slice(&centre->entry));
-    struct command_result result = fixture_apply_one(&centre->fixture, &centre->entry);
-    struct applied applied;
-    assert_true(applied_next(&entry, &result, &centre->fixture.arena, &applied));
-    catalog_apply(centre->catalog, &applied);
+    struct command_result result = {0};
+    while (entry.length > 0) {
+        struct slice rest = entry;
+        struct applied applied;
+        assert_int_equal(command_next(&rest, &(struct command){0}), 0);
+        centre->entry.length = 0;
+        encoder_bytes(&centre->entry, slice_of(entry.data, entry.length - rest.length));
+        result = fixture_apply_one(&centre->fixture, &centre->entry);
+        assert_true(applied_next(&entry, &result, &centre->fixture.arena, &applied));
+        catalog_apply(centre->catalog, &applied);
+    }
     return result;
 }
 
@@ -60,6 +71,20 @@ static int set_up(void **state)
     return 0;
 }
 
+static void raise_level(struct centre *centre)
+{
+    command_level_encode(&centre->entry, NOW_MS,
+                         &(struct command_level){FEATURE_LEVEL_ORIGINS, slice_text("test")});
+    assert_int_equal(apply(centre).code, 0);
+}
+
+static int set_up_raised(void **state)
+{
+    (void)set_up(state);
+    raise_level(*state);
+    return 0;
+}
+
 static int tear_down(void **state)
 {
     struct centre *centre = *state;
@@ -70,11 +95,17 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Each digit is a line with that position and payload. Returns false if the request is behind. */
+static struct link_key key_of(struct centre *centre)
+{
+    return link_intake_key(catalog_links(centre->catalog), catalog_identity(centre->catalog)->level,
+                           1, &centre->head, slice_text(centre->site));
+}
+
+/* Each digit is a line with that position and payload. Returns false if the request is refused. */
 static bool judge(struct centre *centre, const char *digits, struct encoder *out)
 {
     const struct link_sender sender = {centre->head.id_space, centre->head.id_space,
-                                       slice_text("s")};
+                                       slice_text("s"), UINT64_MAX};
     struct link_line lines[LINES_MAX];
     struct link_arrival arrival = {.head = centre->head,
                                    .lines = lines,
@@ -83,9 +114,10 @@ static bool judge(struct centre *centre, const char *digits, struct encoder *out
     struct encoder body = {0};
     struct encoder scratch = {0};
     for (const char *at = digits; *at != '\0'; at++) {
-        const struct link_line line = {.position = (uint64_t)(*at - '0'),
-                                       .doubt = centre->doubt,
-                                       .message = {.id = 1, .payload = slice_of(at, 1)}};
+        const struct link_line line = {
+            .position = (uint64_t)(*at - '0'),
+            .doubt = centre->doubt,
+            .message = {.id = 1, .received_ms = centre->published_ms, .payload = slice_of(at, 1)}};
         link_line_encode(&body, &line, &sender, &scratch);
     }
     for (struct slice rest = encoder_slice(&body);
@@ -93,8 +125,11 @@ static bool judge(struct centre *centre, const char *digits, struct encoder *out
         arrival.count++;
     if (arrival.count > 0)
         arrival.head.next = lines[0].position;
-    bool is_taken = link_book_command(catalog_links(centre->catalog), 1, &arrival, &centre->spaces,
-                                      centre->now_ms++, out);
+    const struct link_key key = key_of(centre);
+    const struct link_centre now = {&centre->spaces, catalog_identity(centre->catalog)->level,
+                                    centre->restored_ms, centre->now_ms, centre->now_ms};
+    centre->now_ms++;
+    bool is_taken = link_intake(catalog_links(centre->catalog), &key, &arrival, &now, out) == 0;
     encoder_close(&body);
     encoder_close(&scratch);
     return is_taken;
@@ -112,7 +147,10 @@ static void expect(struct centre *centre, const char *digits, const char *stored
         assert_string_equal("behind", stored);
         return;
     }
-    assert_int_equal(command_next((struct slice[]){encoder_slice(&centre->entry)}, &command), 0);
+    struct slice entry = encoder_slice(&centre->entry);
+    do
+        assert_int_equal(command_next(&entry, &command), 0);
+    while (entry.length > 0);
     assert_int_equal(command_messages_decode(command.body, &count, &records), 0);
     while (message_next(&records, &message) == 0)
         encoder_print(&found, "%c%s", message.payload.data[0],
@@ -124,8 +162,13 @@ static void expect(struct centre *centre, const char *digits, const char *stored
 
 static const struct link_mark *mark_of(struct centre *centre)
 {
-    return link_book_find(catalog_links(centre->catalog),
-                          &(struct link_key){1, centre->head.id_space, centre->head.publisher_id});
+    const struct link_key key = key_of(centre);
+    return link_book_find(catalog_links(centre->catalog), &key);
+}
+
+static uint32_t list(struct centre *centre, struct link_view **ret_links)
+{
+    return catalog_list_links(centre->catalog, 0, &centre->fixture.arena, ret_links);
 }
 
 static void test_a_request_may_be_repeated_in_parts(void **state)
@@ -205,28 +248,137 @@ static void test_of_two_requests_by_one_mark_the_second_is_refused(void **state)
     encoder_close(&second);
 }
 
-static void test_marks_are_bounded_and_a_token_pushes_out_its_own(void **state)
+static void test_a_full_book_forgets_only_a_link_that_was_made_again(void **state)
 {
     struct centre *centre = *state;
-    for (uint32_t i = 1; i <= BOUND_LINKS; i++) {
-        centre->site = i < 10 ? "shop" : "flood";
+    for (uint32_t i = 1; i < BOUND_LINKS_OLD; i++) {
         centre->head.id_space = i;
         expect(centre, "", "");
     }
+    centre->head.publisher_id = 2;
+    expect(centre, "", "");
+    centre->now_ms += 1000;
     centre->head.id_space++;
-    assert_true(judge(centre, "1", &centre->entry));
-    assert_int_equal(apply(centre).code, ERR_STALE);
-    const struct link_book *book = catalog_links(centre->catalog);
-    struct link_key key = {1, centre->head.id_space, 1};
-    assert_int_equal(link_book_victim(book, &key, slice_text("new"))->key.id_space, 1);
-    key = link_book_victim(book, &key, slice_text("flood"))->key;
-    assert_int_equal(key.id_space, 10);
-    size_t begun = command_begin(&centre->entry, COMMAND_LINK_FORGET, centre->now_ms);
-    link_key_encode(&centre->entry, &key);
-    command_end(&centre->entry, begun);
-    assert_int_equal(apply(centre).code, 0);
     expect(centre, "1", "1");
-    assert_int_equal(reload(centre), BOUND_LINKS);
+    assert_null(link_book_find(catalog_links(centre->catalog),
+                               &(struct link_key){1, BOUND_LINKS_OLD - 1, 1}));
+    centre->head.id_space++;
+    assert_false(judge(centre, "1", &centre->entry));
+    assert_int_equal(reload(centre), BOUND_LINKS_OLD);
+    raise_level(centre);
+    expect(centre, "1", "1");
+}
+
+static void test_an_older_mark_goes_on_at_the_next_level(void **state)
+{
+    struct centre *centre = *state;
+    centre->published_ms = 100;
+    expect(centre, "12", "12");
+    expect(centre, "3", "3");
+    raise_level(centre);
+    expect(centre, "34", "4");
+    centre->head.rewinds = true;
+    expect(centre, "2", "2?");
+    assert_int_equal(reload(centre), 1);
+    assert_true(mark_of(centre)->is_whole && mark_of(centre)->stored == 5);
+}
+
+static void test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked(void **state)
+{
+    struct centre *centre = *state;
+    centre->published_ms = 100;
+    expect(centre, "1234", "1234");
+    expect(centre, "5", "5");
+    centre->head.rewinds = true;
+    expect(centre, "1", "1?");
+    centre->published_ms = 200;
+    expect(centre, "2", "2");
+    centre->head.rewinds = false;
+    expect(centre, "3", "3");
+    assert_int_equal(reload(centre), 1);
+    centre->published_ms = 100; /* Now to a snapshot of its first life. */
+    expect(centre, "45", "4?5?");
+}
+
+static void test_a_copy_with_another_token_gets_its_own_mark(void **state)
+{
+    struct centre *centre = *state;
+    struct link_view *links;
+    centre->published_ms = 100;
+    expect(centre, "123", "123");
+    centre->site = "copy";
+    expect(centre, "1", "1?");
+    centre->published_ms = 200;
+    expect(centre, "2", "2");
+    centre->site = "shop";
+    expect(centre, "4", "4");
+    assert_int_equal(list(centre, &links), 2);
+    assert_true(links[0].mark->installation == 7 && links[1].mark->installation == 7);
+}
+
+static void test_a_new_token_takes_the_place_of_the_old_one_until_that_is_heard(void **state)
+{
+    struct centre *centre = *state;
+    struct link_view *links;
+    expect(centre, "12", "12");
+    centre->site = "renewed";
+    centre->doubt = true;
+    expect(centre, "2", "");
+    centre->doubt = false;
+    expect(centre, "3", "3");
+    assert_int_equal(list(centre, &links), 1);
+    assert_true(slice_is(links->mark->site, "renewed") && links->mark->stored == 3);
+    centre->site = "shop";
+    expect(centre, "34", "3?4");
+    assert_int_equal(list(centre, &links), 2);
+}
+
+static void test_a_second_link_of_a_topic_is_marked_whichever_comes_first(void **state)
+{
+    struct centre *centre = *state;
+    expect(centre, "", "");
+    centre->head.publisher_id = 2;
+    expect(centre, "1", "1");
+    centre->head.publisher_id = 1;
+    expect(centre, "12", "1?2");
+    centre->head.publisher_id = 2;
+    expect(centre, "23", "2?3");
+    centre->head.publisher_id = centre->head.topic_id = 3;
+    expect(centre, "1", "1");
+}
+
+static void test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore(void **state)
+{
+    struct centre *centre = *state;
+    assert_true(id_spaces_add(&centre->spaces, 5, 101, 1));
+    centre->restored_ms = 150;
+    centre->published_ms = 100;
+    expect(centre, "1", "1?");
+    centre->published_ms = 200;
+    expect(centre, "2", "2");
+    centre->head.idle = true;
+    expect(centre, "", "");
+    centre->head.idle = false;
+    centre->published_ms = 1; /* A clock without a battery. */
+    expect(centre, "3", "3");
+}
+
+static void test_a_site_is_silent_when_its_most_frequent_link_is(void **state)
+{
+    static const uint32_t seconds[] = {LINK_BEAT_SECONDS, 6000, UINT32_MAX};
+    struct centre *centre = *state;
+    struct link_view *links;
+    for (uint32_t i = 0; i < 3; i++) {
+        centre->head.publisher_id = centre->head.topic_id = i + 1;
+        centre->head.beat_seconds = seconds[i];
+        expect(centre, "", "");
+    }
+    assert_int_equal(list(centre, &links), 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        assert_false(link_is_silent(&links[i], NOW_MS + 299 * 1000));
+        assert_int_equal(link_is_silent(&links[i], NOW_MS + 301 * 1000),
+                         links[i].mark->beat_seconds != UINT32_MAX);
+    }
 }
 
 static void test_marks_go_with_their_topic(void **state)
@@ -286,6 +438,7 @@ static void test_the_formats_are_frozen(void **state)
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define RAISED(name) cmocka_unit_test_setup_teardown(name, set_up_raised, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(test_a_request_may_be_repeated_in_parts),
         TEST(test_a_line_that_was_left_out_is_never_skipped),
@@ -294,7 +447,14 @@ int main(void)
         TEST(test_a_loss_is_told_until_the_site_replays_it),
         TEST(test_a_restored_centre_asks_for_all_of_a_link_that_its_backup_lacks),
         TEST(test_of_two_requests_by_one_mark_the_second_is_refused),
-        TEST(test_marks_are_bounded_and_a_token_pushes_out_its_own),
+        TEST(test_a_full_book_forgets_only_a_link_that_was_made_again),
+        TEST(test_an_older_mark_goes_on_at_the_next_level),
+        RAISED(test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked),
+        RAISED(test_a_copy_with_another_token_gets_its_own_mark),
+        RAISED(test_a_new_token_takes_the_place_of_the_old_one_until_that_is_heard),
+        RAISED(test_a_second_link_of_a_topic_is_marked_whichever_comes_first),
+        RAISED(test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore),
+        RAISED(test_a_site_is_silent_when_its_most_frequent_link_is),
         TEST(test_marks_go_with_their_topic),
         TEST(test_after_the_repair_of_a_mark_repeats_are_marked),
         TEST(test_the_formats_are_frozen),

@@ -1,0 +1,96 @@
+/* How often idle links beat. A beat costs a connection, and lines are metered, so all links together
+ * beat at most one and a half times as often as one alone would.
+ *
+ * Of the links to a centre one *leads*. The leaders share the beats of one link, so the centre soon
+ * misses a site that has died. The others share half as many, and beat at once when their leader has
+ * news. Each tells the centre its own interval, which is all that an older centre needs to know. */
+#include "scheduler_internal.h"
+
+#include "base/memory.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+/* Another token is another site for the centre. */
+static uint64_t centre_of(const struct publisher_options *options)
+{
+    struct slice url = options->target;
+    while (url.length > 0 && url.data[url.length - 1] != '/')
+        url.length--;
+    return XXH3_64bits_withSeed(options->bearer_token.data, options->bearer_token.length,
+                                XXH3_64bits(url.data, url.length));
+}
+
+void scheduler_note_link(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                         bool is_gone)
+{
+    bool beats = !is_gone && !publisher->paused && pipeline_shares_beats(publisher->pipeline);
+    scheduler->beating_changed |= beats || publisher->beats;
+    if (publisher->beats)
+        LIST_REMOVE(publisher, beating);
+    publisher->beats = beats;
+    publisher->leads = false;
+    if (!beats)
+        return;
+    publisher->centre = centre_of(pipeline_options(publisher->pipeline));
+    LIST_INSERT_HEAD(&scheduler->beating, publisher, beating);
+}
+
+/* The one that would beat most often leads, and of those the oldest. */
+static uint64_t rank_of(const struct delivery_publisher *link)
+{
+    return (uint64_t)pipeline_options(link->pipeline)->retry_seconds_max << 32 |
+           pipeline_id(link->pipeline);
+}
+
+static int compare_links(const void *one, const void *other)
+{
+    const struct delivery_publisher *a = *(struct delivery_publisher *const *)one;
+    const struct delivery_publisher *b = *(struct delivery_publisher *const *)other;
+    if (a->centre != b->centre)
+        return a->centre < b->centre ? -1 : 1;
+    return (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
+}
+
+void scheduler_share_beats(struct scheduler *scheduler)
+{
+    struct delivery_publisher **links = NULL;
+    struct delivery_publisher *link;
+    size_t capacity = 0;
+    uint32_t count = 0;
+    uint32_t leaders = 0;
+    if (!scheduler->beating_changed)
+        return;
+    scheduler->beating_changed = false;
+    LIST_FOREACH(link, &scheduler->beating, beating)
+    {
+        links = memory_grow(links, &capacity, count, sizeof(void *));
+        links[count++] = link;
+    }
+    if (count > 1)
+        qsort(links, count, sizeof(void *), compare_links);
+    for (uint32_t i = 0; i < count; i++) {
+        links[i]->leads = i == 0 || links[i - 1]->centre != links[i]->centre;
+        leaders += links[i]->leads;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (pipeline_share_beats(links[i]->pipeline,
+                                 links[i]->leads ? leaders : 2 * (count - leaders)))
+            scheduler_queue_step(scheduler, links[i]);
+    free(links);
+}
+
+void scheduler_tell_links(struct scheduler *scheduler, const struct delivery_publisher *teller,
+                          enum link_news news)
+{
+    struct delivery_publisher *link;
+    if (news == NEWS_NONE || !teller->leads)
+        return;
+    LIST_FOREACH(link, &scheduler->beating, beating)
+    {
+        if (link == teller || link->centre != teller->centre)
+            continue;
+        pipeline_rouse(link->pipeline, news);
+        scheduler_queue_step(scheduler, link);
+    }
+}

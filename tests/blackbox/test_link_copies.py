@@ -1,0 +1,195 @@
+"""Sites that are copied, set back or linked again, and centres that are restored: each message is
+booked once, and a loss is told."""
+
+import pytest
+
+from link_line import Line, booked, copy_disk, guard, link, links, listed, stored, token
+from node import run_program, wait_until
+from test_feature_level import wait_level
+from test_restore import backup, restore
+
+SALES = "sales"
+QUICK = {"retry_max_seconds": 1}
+
+
+def with_topic(node, **options):
+    wait_level(node)
+    node.topic(SALES, **options)
+    return node
+
+
+def sell(shop, publisher, *payloads):
+    shop.publish_many(payloads, SALES)
+    shop.wait_backlog(publisher)
+
+
+def copies_of(image, new_node, count):
+    assert image.stop() == 0
+    made = [new_node(start=False) for _ in range(count)]
+    for each in made:
+        copy_disk(image.directory, each.directory)
+        wait_level(each.start())
+    return made
+
+
+@pytest.fixture
+def shop(node):
+    return with_topic(node)
+
+
+@pytest.fixture
+def centre(new_node):
+    return with_topic(new_node())
+
+
+@pytest.fixture
+def line(centre):
+    made = Line(centre).up()
+    yield made
+    made.down()
+
+
+@pytest.fixture
+def restorer(centre, line, new_node, tmp_path):
+    """A function that takes a backup, and returns one that puts it in the centre's place."""
+
+    def take():
+        backup(centre, tmp_path / "centre.backup")
+
+        def put():
+            restored = new_node(start=False)
+            restore(tmp_path / "centre.backup", restored, "--deliver")
+            wait_level(restored.start())
+            line.centre = restored
+            return restored
+
+        return put
+
+    return take
+
+
+def test_shops_from_one_image_are_all_booked_and_listed(shop, centre, new_node):
+    """They give the same ids to equal payloads."""
+    guard(centre)
+    for number, copy in enumerate(copies_of(shop, new_node, 3)):
+        publisher = link(copy, centre.url, SALES, bearer_token=token(centre, f"shop-{number}"))
+        sell(copy, publisher, 1, 2)
+    assert stored(centre, SALES) == [1, 2] * 3
+    origins = [each["link"] for each in listed(centre, SALES)]
+    assert len({each["origin_id"] for each in origins}) == 6
+    assert len({each["public_id"] for each in origins}) == 2
+    rows = [(each["site"], each["state"], each["stored"]) for each in links(centre, SALES)]
+    assert rows == [(f"shop-{number}", "active", 2) for number in range(3)]
+
+
+def test_a_shop_that_is_set_back_has_each_sale_booked_once(shop, centre, tmp_path):
+    publisher = link(shop, centre.url, SALES, active=False)
+    shop.publish("waits", SALES)
+    assert shop.stop() == 0
+    copy_disk(shop.directory, tmp_path / "snapshot")
+    for _ in range(3):
+        assert shop.start().post(f"/api/publishers/{publisher}/resume").status == 200
+        sell(shop, publisher, "a", "b")
+        assert shop.stop() == 0
+        copy_disk(tmp_path / "snapshot", shop.directory)
+    assert booked(centre, SALES) == ["waits", *["a", "b"] * 3]
+    assert stored(centre, SALES) == ["waits", "a", "b", *[["waits"], "a", "b"] * 2]
+
+
+def test_a_copy_further_up_a_chain_skips_only_its_own_messages(shop, centre, new_node):
+    one, other = copies_of(shop, new_node, 2)
+    other.publish("of the other", SALES)
+    guard(centre)
+    one.publish("of one", SALES)
+    for number, copy in enumerate([one, other]):
+        copy.wait_backlog(link(copy, centre.url, SALES, bearer_token=token(centre, f"{number}")))
+    centre.wait_backlog(link(centre, one.url, SALES))
+    assert stored(one, SALES) == ["of one", ["of the other"]]
+
+
+def test_two_links_of_a_topic_to_one_centre_book_each_sale_once(shop, centre, line):
+    first = link(shop, centre.url, SALES)
+    sell(shop, first, 0, 1)
+    second = link(shop, line.base, SALES)
+    for number in range(2, 12):
+        shop.publish(number, SALES)
+    for publisher in (first, second):
+        shop.wait_backlog(publisher)
+    assert booked(centre, SALES) == list(range(12))
+
+
+def test_a_link_made_again_after_a_restore_marks_what_was_lost(shop, line, restorer):
+    first = link(shop, line.base, SALES)
+    sell(shop, first, "kept")
+    put_backup = restorer()
+    sell(shop, first, "lost")
+    assert shop.delete(f"/api/publishers/{first}").status == 204
+    restored = put_backup()
+    sell(shop, link(shop, line.base, SALES), "new")
+    assert stored(restored, SALES) == ["kept", ["kept"], ["lost"], "new"]
+
+
+def test_a_link_from_now_replays_what_its_forerunner_has_delivered(shop, line, restorer):
+    wanted = {"filter": {"attributes": {"kind": "sale"}}, **QUICK}
+    first = link(shop, line.base, SALES, **wanted)
+    shop.wait_state(shop.publish("kept", SALES, {"kind": "sale"})["id"], "delivered")
+    put_backup = restorer()
+    shop.publish("filtered", SALES, {"kind": "note"})
+    shop.wait_state(shop.publish("lost", SALES, {"kind": "sale"})["id"], "delivered")
+    assert shop.delete(f"/api/publishers/{first}").status == 204
+    second = link(shop, line.base, SALES, from_now=True, **wanted)
+    restored = put_backup()
+    wait_until(lambda: len(stored(restored, SALES)) == 2, "the shop has replayed it")
+    shop.wait_backlog(second)
+    assert stored(restored, SALES) == ["kept", ["lost"]]
+    assert links(restored, SALES)[0]["loss_at"] is None
+    assert shop.stop() == 0
+    assert run_program("check", f"--data-dir={shop.directory}").returncode == 0
+
+
+def test_an_idle_link_replays_as_soon_as_another_one_finds_the_restore(shop, line, restorer):
+    """Its own next report is four minutes away."""
+    shop.topic("refunds")
+    first, second = link(shop, line.base, SALES), link(shop, line.base, "refunds", SALES)
+    wait_until(lambda: len(links(line.centre, SALES)) == 2, "the centre knows both")
+    put_backup = restorer()
+    shop.publish("lost", "refunds")
+    shop.wait_backlog(second)
+    restored = put_backup()
+    sell(shop, first, "new")
+    wait_until(lambda: stored(restored, SALES) == ["new", ["lost"]], "the other has replayed it")
+
+
+def test_at_most_once_leaves_a_marked_message_to_a_person(shop, centre, line, restorer, receiver):
+    pays = centre.publisher(receiver.url, SALES, guarantee="at_most_once")["id"]
+    publisher = link(shop, line.base, SALES, **QUICK)
+    sell(shop, publisher, 1)
+    centre.wait_backlog(pays)
+    put_backup = restorer()
+    sell(shop, publisher, 2)
+    centre.wait_backlog(pays)
+    restored = put_backup()
+    wait_until(lambda: restored.publisher_state(pays)["ambiguous"] == 1, "the copy is ambiguous")
+    assert len(receiver.arrived()) == 2
+    copy = listed(restored, SALES)[-1]["id"]
+    assert restored.post(f"/api/messages/{copy}/retry", {}).status == 200
+    restored.wait_state(copy, "delivered")
+
+
+def test_both_sides_tell_of_a_loss_that_cannot_be_replayed(shop, centre, line, restorer):
+    for node in (shop, centre):
+        node.topic("postoffice.events")
+    publisher = link(shop, line.base, SALES, **QUICK)
+    sell(shop, publisher, "kept")
+    put_backup = restorer()
+    sell(shop, publisher, "lost")
+    assert shop.request("PATCH", f"/api/topics/{SALES}", {"retention_seconds": 1}).status == 200
+    wait_until(lambda: not listed(shop, SALES), "the shop has removed them")
+    restored = put_backup()
+    wait_until(lambda: links(restored, SALES)[0]["loss_at"], "the centre knows of the loss")
+    assert "could not replay" in run_program("status", f"--url={restored.url}").stdout
+    shop.wait_log("the oldest cannot be replayed")
+    restored.wait_log("messages are lost")
+    query = "topic=postoffice.events&attr.type=link.loss"
+    for node in (shop, restored):
+        wait_until(lambda: node.messages(query), "the notice is there")
