@@ -99,7 +99,13 @@ int json_value_text(const struct json_value *value, struct arena *arena, struct 
     uint8_t *to = start;
     const uint8_t *end = inner.data + inner.length;
     for (const uint8_t *at = inner.data; at < end;) {
-        size_t length;
+        const uint8_t *escape = memchr(at, '\\', (size_t)(end - at));
+        size_t length = (size_t)((escape == NULL ? end : escape) - at);
+        memcpy(to, at, length);
+        to += length;
+        at += length;
+        if (at == end)
+            break;
         int rc = decode_next(&at, end, to, &length);
         if (rc != 0)
             return rc;

@@ -13,11 +13,13 @@ import sys
 import time
 from typing import Any
 
-from backlog import IN_FLIGHT, FastReceiver, add_publisher, add_topic, drain, fill
+from backlog import IN_FLIGHT, FastReceiver, add_publisher, add_topic, fill
 from delivery import spread
 from nodes import Node
 
 TURNS = 6
+TURN_SECONDS = 2  # On a slow disk, a turn has fewer messages.
+TRIAL_MESSAGES = 1000
 WAITING = 12  # So many forwarders take turns, so that each poll has waited before its message.
 GAP_SECONDS = 0.05
 ROUNDS = 20
@@ -65,20 +67,36 @@ class Bench:
             time.sleep(0.05)
 
 
-def backlog(bench: Bench, messages: int) -> None:
-    node, receiver = bench.node, bench.receiver()
+def drain(node: Node, publisher: int) -> float:
+    """Returns the seconds until nothing waits. The metric of backlogs lags too much for that."""
+    path, began = f"/api/publishers/{publisher}", time.monotonic()
+    node.post(f"{path}/resume")
+    while node.get(path)["data"]["backlog"] > 0:
+        if time.monotonic() - began > 120:
+            sys.exit("bench: the backlog does not drain")
+        time.sleep(0.01)
+    seconds = time.monotonic() - began
+    node.post(f"{path}/pause")
+    return seconds
+
+
+def backlog(bench: Bench, messages_max: int) -> None:
+    node, receiver, sent = bench.node, bench.receiver(), 0
     bench.forward("backlog", receiver)
     for in_flight in (16, IN_FLIGHT):
         publishers = {}
         for way, target in (("push", receiver.url()), ("pull", "pull://backlog/")):
             add_topic(node, topic := f"{way}-{in_flight}")
             publishers[topic] = add_publisher(node, topic, target, max_in_flight=in_flight)
+        fill(node, topic, TRIAL_MESSAGES)
+        rate = TRIAL_MESSAGES / drain(node, publishers[topic])
+        messages = min(messages_max, max(TRIAL_MESSAGES, int(rate * TURN_SECONDS)))
+        sent += TRIAL_MESSAGES + 2 * TURNS * messages
         seconds: dict[str, list[float]] = {topic: [] for topic in publishers}
         for turn in range(TURNS):
             for topic, publisher in sorted(publishers.items(), reverse=turn % 2 == 1):
                 fill(node, topic, messages)
-                seconds[topic].append(drain(node, [publisher])[0])
-                node.post(f"/api/publishers/{publisher}/pause")
+                seconds[topic].append(drain(node, publisher))
         push, pull = seconds.values()
         print(
             f"| a backlog, `max_in_flight` {in_flight}: messages a second "
@@ -87,13 +105,13 @@ def backlog(bench: Bench, messages: int) -> None:
             f"| {spread([a / b for a, b in zip(push, pull)])} |",
             flush=True,
         )
-    if int(receiver.end()[0]) != 4 * TURNS * messages:
+    if int(receiver.end()[0]) != sent:
         sys.exit("bench: the receiver lacks messages, or has some twice")
 
 
 def publish_now(bench: Bench, connection: socket.socket, topic: str) -> None:
-    """The payload is the time at which it was sent."""
-    body = f'{{"topic":"{topic}","payload":{time.clock_gettime_ns(time.CLOCK_MONOTONIC)}}}'
+    """The payload is the time at which it was sent; the receiver reads up to the point."""
+    body = f'{{"topic":"{topic}","payload":{time.clock_gettime_ns(time.CLOCK_MONOTONIC)}.0}}'
     connection.sendall(
         f"POST /api/messages HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer {bench.admin}\r\n"
         f"content-length: {len(body)}\r\n\r\n{body}".encode()

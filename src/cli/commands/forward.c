@@ -64,6 +64,7 @@ struct forwarder {
     long told_status;   /* That of the last failure that was printed; negative: none was. */
     bool has_connected;
     bool has_publishers;
+    bool has_colours; /* To ask costs a system call. */
     struct encoder output;
     int status;
 };
@@ -83,7 +84,7 @@ static void on_signal(int number)
 static void keep_result(struct forwarder *forwarder, struct forward_job *job, uint64_t now_ms)
 {
     if (forwarder->printer == NULL && !flag_given(forwarder->invocation, "json"))
-        forward_job_describe(job, now_ms, &forwarder->output);
+        forward_job_describe(job, now_ms, forwarder->has_colours, &forwarder->output);
     TAILQ_INSERT_TAIL(job->is_late ? &forwarder->spare : &forwarder->done, job, link);
     if (forwarder->gather_ms == 0)
         forwarder->gather_ms = now_ms + GATHER_MS;
@@ -448,6 +449,7 @@ static int run(struct invocation *invocation)
                                      .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
     struct forwarder forwarder = {.invocation = invocation,
                                   .max = flag_number(invocation, "max", MAX_DEFAULT),
+                                  .has_colours = terminal_has_colours(),
                                   .told_status = -1};
     struct encoder authorization = {0};
     uint64_t seconds = flag_number(invocation, "interval", 0);

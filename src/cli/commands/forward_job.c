@@ -250,16 +250,17 @@ void forward_job_end(struct forward_job *job, CURLcode code)
 
 /* ---- The result ---- */
 
-void forward_job_describe(const struct forward_job *job, uint64_t now_ms, struct encoder *out)
+void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool has_colours,
+                          struct encoder *out)
 {
     enum terminal_colour colour = job->status / 100 == 2 ? COLOUR_GOOD : COLOUR_BAD;
     listen_summarize(out, &job->head, clock_wall_ms() / 1000);
-    encoder_print(out, " -> %s", terminal_colour_on(colour));
+    encoder_print(out, " -> %s", has_colours ? terminal_colour_on(colour) : "");
     if (job->failure != NULL)
         terminal_escape(out, slice_text(job->failure));
     else
         encoder_decimal(out, job->status);
-    encoder_print(out, "%s (%" PRIu64 " ms)\n", terminal_colour_off(colour),
+    encoder_print(out, "%s (%" PRIu64 " ms)\n", has_colours ? terminal_colour_off(colour) : "",
                   now_ms - job->began_ms);
 }
 

@@ -52,7 +52,8 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
 CURL *forward_job_begin(struct forward_job *job, const struct forward_service *service);
 void forward_job_end(struct forward_job *job, CURLcode code);
 /* Appends a line for a person. */
-void forward_job_describe(const struct forward_job *job, uint64_t now_ms, struct encoder *out);
+void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool has_colours,
+                          struct encoder *out);
 /* Appends an element of a poll's `results`. */
 void forward_job_write_result(const struct forward_job *job, struct encoder *out);
 void forward_job_free(struct forward_job *job);
