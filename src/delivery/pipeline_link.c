@@ -8,6 +8,7 @@
 
 #include "backoff.h"
 #include "storage/model/attempt.h"
+#include "storage/model/pull.h"
 
 enum {
     LARGE_BYTES = 16 * 1024, /* A smaller request costs little more than its connection. */
@@ -17,10 +18,11 @@ enum {
     HOLD_RETRIES = 10, /* Retry-After holds a link for at most so many times retry_max_seconds. */
 };
 
-/* Returns whether the link reports while it is idle. */
+/* Returns whether the link reports while it is idle. One that is pulled does so only until a new
+ * fetcher has brought an answer: the line is the other side's, whose polls show that it works. */
 static bool link_beats(const struct pipeline *pipeline)
 {
-    return pipeline_is_link(pipeline);
+    return pipeline_is_link(pipeline) && !target_is_pulled(pipeline->options.target);
 }
 
 static uint32_t beat_seconds(const struct pipeline *pipeline)
@@ -135,6 +137,8 @@ static uint64_t idle_beat_ms(const struct pipeline *pipeline, uint64_t now_ms)
         return now_ms;
     if (pipeline->link.probe.beat_ms != 0 && !pipeline_in_outage(pipeline))
         return pipeline->link.probe.beat_ms;
+    if (!link_beats(pipeline) && pipeline_in_outage(pipeline))
+        seconds = pipeline->options.retry_seconds_max;
     return sent_ms + seconds * (pipeline_shares_beats(pipeline) ? 2000u : 1000u);
 }
 
@@ -272,7 +276,8 @@ static void beat_failed(struct pipeline *pipeline, const struct attempt *attempt
 void link_beat_ended(struct pipeline *pipeline, const struct target_result *result, uint64_t now_ms)
 {
     pipeline->link.beat = BEAT_NONE;
-    if (result->end == TARGET_STALE) /* The next one gets a new connection. */
+    /* The next one gets a new connection, or another poll. */
+    if (result->end == TARGET_STALE || (result->end != TARGET_ATTEMPTED && !link_beats(pipeline)))
         pipeline->link.sent_ms = 0;
     if (result->end != TARGET_ATTEMPTED)
         return;
