@@ -54,8 +54,14 @@ static void add_relatives(struct link_mark *mark, struct link_range relatives,
             link_past_add(&mark->before, link_mark_past(relatives.marks[i]));
 }
 
+static bool repeats_line_of(const struct link_arrival *arrival, const struct link_mark *mark)
+{
+    return arrival->count > 0 && arrival->lines[0].doubt &&
+           link_mark_has(mark, arrival->lines[0].fingerprint);
+}
+
 /* Returns the mark that this link had under another name, or NULL. A copy of the site may be taken
- * for the link: that hides the other one until its next request, and loses nothing. */
+ * for the link: that hides the other one until its next request. */
 static const struct link_mark *former_name(struct link_range relatives,
                                            const struct link_arrival *arrival)
 {
@@ -68,8 +74,7 @@ static const struct link_mark *former_name(struct link_range relatives,
             other->replaced)
             continue;
         if ((head->acknowledged != 0 && head->acknowledged == other->reached) ||
-            (arrival->count > 0 && arrival->lines[0].doubt &&
-             link_mark_has(other, arrival->lines[0].fingerprint)))
+            repeats_line_of(arrival, other))
             return other;
         only = other;
         count++;
@@ -108,6 +113,17 @@ static uint64_t restored_ms(const struct link_centre *centre)
     return centre->spaces->count > 1 ? centre->restored_ms : 0;
 }
 
+/* Returns whether a request that seems to go on from this mark may be that of a copy, whose own mark
+ * the backup lacks. A site is taken to report within a week. */
+static bool may_hide_loss(const struct link_mark *former, const struct link_arrival *arrival,
+                          const struct link_centre *centre)
+{
+    enum { WEEK_MS = 7 * 24 * 3600 * 1000 };
+    return centre->spaces->count > 1 && !repeats_line_of(arrival, former) &&
+           (centre->now_ms < centre->restored_ms + WEEK_MS ||
+            former->centre_space != id_space_of(centre->spaces, UINT64_MAX));
+}
+
 /* Sets *ret_former to the mark whose place it takes, or NULL. */
 static struct link_mark first_mark(const struct link_book *book, const struct link_key *key,
                                    const struct link_arrival *arrival,
@@ -125,6 +141,8 @@ static struct link_mark first_mark(const struct link_book *book, const struct li
         mark = **ret_former;
     else
         follow_siblings(&mark, link_book_of_space(book, key->topic_id, key->id_space));
+    if (*ret_former != NULL && may_hide_loss(*ret_former, arrival, centre))
+        mark.centre_space = mark.reached = mark.lost_from = mark.lost_upto = 0;
     mark.key = *key;
     mark.young = true;
     add_relatives(&mark, relatives, head);

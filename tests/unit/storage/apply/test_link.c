@@ -363,6 +363,21 @@ static void test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore(voi
     expect(centre, "3", "3");
 }
 
+static void test_a_copy_that_the_backup_lacks_replays_all_though_it_seems_renewed(void **state)
+{
+    struct centre *centre = *state;
+    expect(centre, "12", "12");
+    assert_true(id_spaces_add(&centre->spaces, 5, 101, 1));
+    centre->restored_ms = centre->now_ms;
+    centre->head.continues = true;
+    expect(centre, "3", "3");
+    centre->site = "copy";
+    centre->head.acknowledged = 3;
+    centre->published_ms = centre->now_ms + 1;
+    expect(centre, "4", "4");
+    assert_true(mark_of(centre)->lost_from == 1 && mark_of(centre)->lost_upto == 3);
+}
+
 static void test_a_site_is_silent_when_its_most_frequent_link_is(void **state)
 {
     static const uint32_t seconds[] = {LINK_BEAT_SECONDS, 6000, UINT32_MAX};
@@ -454,6 +469,7 @@ int main(void)
         RAISED(test_a_new_token_takes_the_place_of_the_old_one_until_that_is_heard),
         RAISED(test_a_second_link_of_a_topic_is_marked_whichever_comes_first),
         RAISED(test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore),
+        RAISED(test_a_copy_that_the_backup_lacks_replays_all_though_it_seems_renewed),
         RAISED(test_a_site_is_silent_when_its_most_frequent_link_is),
         TEST(test_marks_go_with_their_topic),
         TEST(test_after_the_repair_of_a_mark_repeats_are_marked),
