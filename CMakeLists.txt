@@ -119,7 +119,7 @@ add_layer(cli_term src/cli/term definitions base PkgConfig::JANSSON)
 add_layer(cli_args src/cli/args cli_term)
 add_layer(cli_client src/cli/client cli_args PkgConfig::CURL)
 add_layer(cli_send src/cli/send cli_client PkgConfig::XXHASH)
-add_layer(cli src/cli/commands cli_send offline storage access)
+add_layer(cli src/cli/commands cli_send offline storage access targets)
 
 # http/json/backend.h defines an event.
 add_layer(events src/events http storage base)

@@ -90,22 +90,27 @@ static void keep_result(struct forwarder *forwarder, struct forward_job *job, ui
         forwarder->gather_ms = now_ms + GATHER_MS;
 }
 
+static void on_called(struct http_call *call)
+{
+    struct forward_job *job = container_of(call, struct forward_job, call);
+    struct forwarder *forwarder = container_of(job->service, struct forwarder, service);
+    forwarder->working--;
+    forward_job_end(job);
+    keep_result(forwarder, job, clock_ms());
+}
+
 static void begin_job(struct forwarder *forwarder, struct forward_job *job, uint64_t now_ms)
 {
-    CURL *easy = NULL;
     size_t printed = forwarder->output.length;
     if (forwarder->printer != NULL)
         job->status = listen_receiver_take(forwarder->printer, &job->head, job->body,
                                            clock_wall_ms() / 1000, &forwarder->output);
-    else
-        easy = forward_job_begin(job, &forwarder->service);
     if (flag_given(forwarder->invocation, "json"))
         forwarder->output.length = printed;
-    if (easy == NULL) {
+    if (forwarder->printer != NULL || !forward_job_begin(job, &forwarder->service, on_called)) {
         keep_result(forwarder, job, now_ms);
         return;
     }
-    curl_multi_add_handle(forwarder->multi, easy);
     forwarder->working++;
     forwarder->gather_ms = now_ms + GATHER_MS;
 }
@@ -321,7 +326,7 @@ static bool may_stop(const struct forwarder *forwarder, uint64_t now_ms)
            (forwarder->failures >= FAILURES_AT_STOP || (!is_polling && !has_results));
 }
 
-/* Returns whether a transfer has ended. */
+/* Returns whether a poll has ended. */
 static bool perform(struct forwarder *forwarder)
 {
     const struct CURLMsg *message;
@@ -331,19 +336,10 @@ static bool perform(struct forwarder *forwarder)
     while ((message = curl_multi_info_read(forwarder->multi, &count)) != NULL) {
         CURL *easy = message->easy_handle;
         CURLcode code = message->data.result;
-        struct forward_job *job = NULL;
         has_ended = true;
-        curl_easy_getinfo(easy, CURLINFO_PRIVATE, &job);
         curl_multi_remove_handle(forwarder->multi, easy);
-        if (job == NULL) {
-            end_poll(forwarder,
-                     easy == forwarder->poll.easy ? &forwarder->poll : &forwarder->report, code,
-                     clock_ms());
-            continue;
-        }
-        forwarder->working--;
-        forward_job_end(job, code);
-        keep_result(forwarder, job, clock_ms());
+        end_poll(forwarder, easy == forwarder->poll.easy ? &forwarder->poll : &forwarder->report,
+                 code, clock_ms());
     }
     return has_ended;
 }
@@ -369,8 +365,10 @@ static void run_loop(struct forwarder *forwarder)
         uint64_t wait_ms = is_stopping ? STOPPING_TURN_MS : TURN_MS_MAX;
         if (next_ms != 0 && next_ms - now_ms < wait_ms)
             wait_ms = next_ms - now_ms;
-        curl_multi_poll(forwarder->multi, NULL, 0, (int)wait_ms, NULL);
-        if (perform(forwarder))
+        forward_service_wait(&forwarder->service, forwarder->multi, (int)wait_ms);
+        bool has_polled = perform(forwarder);
+        forward_service_run(&forwarder->service);
+        if (has_polled || forwarder->output.length > 0)
             print_output(forwarder);
     }
 }
@@ -433,6 +431,7 @@ static void forwarder_close(struct forwarder *forwarder)
     TAILQ_CONCAT(&forwarder->spare, &forwarder->done, link);
     TAILQ_FOREACH_SAFE(job, &forwarder->spare, link, next)
     forward_job_free(job);
+    forward_service_close(&forwarder->service);
     curl_multi_cleanup(forwarder->multi);
     client_free(forwarder->poll.client);
     client_free(forwarder->report.client);
@@ -467,7 +466,7 @@ static int run(struct invocation *invocation)
     channel_open(&forwarder.poll, invocation);
     channel_open(&forwarder.report, invocation);
     interrupted = forwarder.multi = curl_multi_init();
-    curl_multi_setopt(forwarder.multi, CURLMOPT_MAXCONNECTS, (long)forwarder.max + 2);
+    forward_service_open(&forwarder.service, (uint32_t)forwarder.max, forward_job_allows);
     signal(SIGPIPE, SIG_IGN);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);

@@ -2,12 +2,12 @@
 
 #include "base/base64.h"
 #include "base/bounds.h"
-#include "base/certificate.h"
 #include "base/clock.h"
 #include "base/json_scan.h"
 #include "base/json_write.h"
 #include "src/cli/term/terminal.h"
 #include "src/targets/header_rule.h"
+#include "storage/model/attempt.h"
 #include "storage/model/link_request.h"
 #include "storage/model/pull.h"
 
@@ -15,10 +15,8 @@
 #include <stdlib.h>
 
 enum {
-    CONNECT_MS_MAX = 10 * 1000,
-    /* Servers close idle connections after two seconds or more. A request that meets that moment
-     * would be in doubt. */
-    IDLE_SECONDS_MAX = 1,
+    REPORT_MS = 500, /* A connection gets so much less time: the node must learn that it failed. */
+    SERVICE_ID = 1,  /* What is learned of connections holds for all publishers. */
     RESPONSE_BYTES_MAX = 256 * 1024, /* The answer to a link may refuse each line. */
     STATUS_BAD_GATEWAY = 502,        /* It says that the request may have arrived. */
 };
@@ -72,10 +70,10 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     job->receipt = job->body = job->head.target = slice_of(NULL, 0);
     job->head.method = slice_text("POST");
     job->head.field_count = 0;
-    job->field_count = job->response.length = job->response_bytes = 0;
-    job->was_sent = job->is_late = false;
+    job->field_count = job->response.length = 0;
+    job->is_late = false;
     job->retry_seconds = job->status = 0;
-    job->failure = NULL;
+    job->failure = slice_of(NULL, 0);
     while (good && json_scan_member(&scan, &name, &value)) {
         if (json_value_is(&name, "receipt"))
             good = read_text(job, &value, &job->receipt);
@@ -101,53 +99,7 @@ static bool is_link(const struct forward_job *job)
     return at >= 0 && slice_is(job->head.fields[at].value, LINK_CONTENT_TYPE);
 }
 
-/* ---- Its transfer ---- */
-
-static size_t on_response(char *bytes, size_t size, size_t count, void *context)
-{
-    struct forward_job *job = context;
-    job->response_bytes += size * count;
-    if (job->response_bytes > RESPONSE_BYTES_MAX)
-        return CURL_WRITEFUNC_ERROR;
-    encoder_bytes(&job->response, slice_of(bytes, size * count));
-    return size * count;
-}
-
-/* libcurl sends a request again if a connection that it has used before ends without an answer.
- * Only the node may repeat it, with a mark. */
-static int on_connected(void *context, char *address, char *own_address, int port, int own_port)
-{
-    struct forward_job *job = context;
-    (void)address;
-    (void)own_address;
-    (void)port;
-    (void)own_port;
-    if (job->was_sent)
-        return CURL_PREREQFUNC_ABORT;
-    job->was_sent = true;
-    return CURL_PREREQFUNC_OK;
-}
-
-static CURL *easy_new(struct forward_job *job)
-{
-    CURL *easy = curl_easy_init();
-    if (easy == NULL)
-        abort(); /* There is no memory. */
-    curl_easy_setopt(easy, CURLOPT_PRIVATE, job);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_response);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, job);
-    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
-    curl_easy_setopt(easy, CURLOPT_PREREQDATA, job);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, job->error);
-    curl_easy_setopt(easy, CURLOPT_CAINFO,
-                     certificate_authorities_file(curl_version_info(CURLVERSION_NOW)->cainfo));
-    curl_easy_setopt(easy, CURLOPT_PROXY, "");
-    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
-    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)IDLE_SECONDS_MAX);
-    return easy;
-}
+/* ---- Its call ---- */
 
 /* Refuses what a publisher cannot set, except for the names that the node sets itself. */
 static bool may_pass(const struct head_field *field)
@@ -161,24 +113,35 @@ static bool may_pass(const struct head_field *field)
     return header_check(name, slice_of(NULL, 0)) == NULL;
 }
 
-static void set_headers(struct forward_job *job, const struct forward_service *service,
-                        struct encoder *line)
+static void add_header(struct forward_job *job, struct slice name, const char *between,
+                       struct slice value)
 {
-    for (size_t i = 0; i < job->field_count; i++) {
-        const struct head_field *field = &job->fields[i];
-        if (!may_pass(field))
-            continue;
-        line->length = 0;
-        encoder_bytes(line, field->name);
-        /* For libcurl, "name;" is a header with an empty value. */
-        encoder_bytes(line, slice_text(field->value.length > 0 ? ": " : ";"));
-        encoder_bytes(line, field->value);
-        job->headers = curl_slist_append(job->headers, encoder_text(line));
+    const struct slice parts[] = {name, slice_text(between), value};
+    struct curl_slist *node =
+        arena_take(&job->arena, sizeof *node + name.length + parts[1].length + value.length + 1);
+    char *at = (char *)(node + 1);
+    *node = (struct curl_slist){.data = at, .next = job->call.exchange.headers};
+    job->call.exchange.headers = node;
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        memcpy(at, parts[i].data, parts[i].length);
+        at += parts[i].length;
     }
-    if (service->authorization != NULL)
-        job->headers = curl_slist_append(job->headers, service->authorization);
-    job->headers = curl_slist_append(job->headers, "expect:");
-    curl_easy_setopt(job->easy, CURLOPT_HTTPHEADER, job->headers);
+    *at = '\0';
+}
+
+/* Each one goes in front. For libcurl, "name;" is a header with an empty value. */
+static void set_headers(struct forward_job *job)
+{
+    const struct slice none = slice_text("");
+    job->call.exchange.headers = NULL;
+    add_header(job, slice_text("Expect:"), "", none);
+    if (job->service->authorization != NULL)
+        add_header(job, slice_text(job->service->authorization), "", none);
+    for (size_t i = job->field_count; i-- > 0;) {
+        const struct head_field *field = &job->fields[i];
+        if (may_pass(field))
+            add_header(job, field->name, field->value.length > 0 ? ": " : ";", field->value);
+    }
 }
 
 /* The path "/" stands for the URL itself. */
@@ -190,61 +153,77 @@ static void write_url(struct encoder *out, const char *url, struct slice path)
     encoder_bytes(out, path);
 }
 
-static void fail(struct forward_job *job, unsigned status, const char *text)
+static void fail(struct forward_job *job, unsigned status, struct slice text)
 {
     job->status = status;
     job->failure = text;
     job->response.length = 0;
-    encoder_print(&job->response, "postoffice forward: %s", text);
+    encoder_bytes(&job->response, slice_text("postoffice forward: "));
+    encoder_bytes(&job->response, text);
 }
 
-CURL *forward_job_begin(struct forward_job *job, const struct forward_service *service)
+static void begin_call(struct forward_job *job, struct slice url)
 {
-    struct encoder text = {0};
-    uint64_t connect_ms = job->timeout_ms / 2;
+    struct http_exchange *exchange = &job->call.exchange;
+    set_headers(job);
+    exchange->body = job->body.length == 0 ? slice_text("") : job->body;
+    exchange->timeout_ms = (uint32_t)job->timeout_ms;
+    exchange->started_us = clock_us() - (uint64_t)REPORT_MS * 1000u;
+    exchange->answer = &job->response;
+    exchange->body_bytes_max = RESPONSE_BYTES_MAX;
+    exchange->fresh = false;
+    publisher_connections_prepare(job->service->reuse, SERVICE_ID, exchange);
+    http_call_begin(&job->call, url);
+}
+
+bool forward_job_begin(struct forward_job *job, struct forward_service *service,
+                       http_call_done done)
+{
+    struct encoder url = {0};
     if (!pull_path_is_safe(job->head.target)) {
-        fail(job, 0, "the path leads away from the URL");
-        return NULL;
+        fail(job, 0, slice_text("the path leads away from the URL"));
+        return false;
     }
-    if (job->easy == NULL)
-        job->easy = easy_new(job);
-    write_url(&text, service->url, job->head.target);
-    curl_easy_setopt(job->easy, CURLOPT_URL, encoder_text(&text));
-    set_headers(job, service, &text);
-    encoder_close(&text);
-    curl_easy_setopt(job->easy, CURLOPT_TIMEOUT_MS, (long)job->timeout_ms);
-    curl_easy_setopt(job->easy, CURLOPT_CONNECTTIMEOUT_MS,
-                     (long)(connect_ms < CONNECT_MS_MAX ? connect_ms : CONNECT_MS_MAX));
-    curl_easy_setopt(job->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)job->body.length);
-    curl_easy_setopt(job->easy, CURLOPT_POSTFIELDS,
-                     job->body.length == 0 ? "" : (const char *)job->body.data);
-    return job->easy;
+    if (job->service == NULL)
+        http_call_open(&job->call, service->calls, &service->rules, service->resolver, done);
+    job->service = service;
+    write_url(&url, service->url, job->head.target);
+    bool fits = url.length <= BOUND_TARGET;
+    if (fits)
+        begin_call(job, encoder_slice(&url));
+    else
+        fail(job, 0, slice_text("the URL with the path is too long"));
+    encoder_close(&url);
+    return fits;
 }
 
-/* As for a target, a success counts only if the request was sent whole and the response is complete,
- * or too long to be read. */
-void forward_job_end(struct forward_job *job, CURLcode code)
+/* After its time-out, the node may have handed out the next ones. */
+bool forward_job_allows(void *context, struct http_exchange *exchange)
 {
-    long status = 0;
-    curl_off_t sent = 0, retry_seconds = 0;
-    curl_easy_getinfo(job->easy, CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_getinfo(job->easy, CURLINFO_SIZE_UPLOAD_T, &sent);
-    curl_easy_getinfo(job->easy, CURLINFO_RETRY_AFTER, &retry_seconds);
-    curl_slist_free_all(job->headers);
-    job->headers = NULL;
-    bool is_whole = (code == CURLE_OK || job->response_bytes > RESPONSE_BYTES_MAX) &&
-                    (size_t)sent >= job->body.length;
-    if (status >= 200 && status <= 599 && (is_whole || status >= 300)) {
-        job->status = (unsigned)status;
-        job->retry_seconds =
-            retry_seconds < 0 || retry_seconds > INT32_MAX ? 0 : (uint64_t)retry_seconds;
-        if (!is_link(job) && (status < 300 || job->response.length > BOUND_RESPONSE_KEPT))
-            job->response.length = status < 300 ? 0 : BOUND_RESPONSE_KEPT;
-    } else if (!job->was_sent) {
-        fail(job, 0, job->error[0] != '\0' ? job->error : curl_easy_strerror(code));
+    const struct forward_job *job = container_of(exchange, struct forward_job, call.exchange);
+    (void)context;
+    return clock_ms() < job->began_ms + job->timeout_ms;
+}
+
+void forward_job_end(struct forward_job *job)
+{
+    const struct http_exchange *exchange = &job->call.exchange;
+    const struct attempt *attempt = &exchange->attempt;
+    uint64_t now_ms = clock_wall_ms();
+    publisher_connections_learn(job->service->reuse, SERVICE_ID, exchange);
+    publisher_connections_release(job->service->reuse, SERVICE_ID);
+    if (attempt->status >= 200 && attempt->status <= 599) {
+        job->status = attempt->status;
+        if (exchange->hold_until_ms > now_ms)
+            job->retry_seconds = (exchange->hold_until_ms - now_ms + 999) / 1000;
+        if (!is_link(job) && (job->status < 300 || job->response.length > BOUND_RESPONSE_KEPT))
+            job->response.length = job->status < 300 ? 0 : BOUND_RESPONSE_KEPT;
+    } else if (attempt->status == 0 && !attempt_may_have_arrived(attempt)) {
+        fail(job, 0, attempt->response);
     } else {
-        job->is_late = code == CURLE_OPERATION_TIMEDOUT;
-        fail(job, STATUS_BAD_GATEWAY, job->is_late ? "no answer in time" : "no complete answer");
+        job->is_late = attempt->class == ATTEMPT_TIMEOUT;
+        fail(job, STATUS_BAD_GATEWAY,
+             slice_text(job->is_late ? "no answer in time" : "no complete answer"));
     }
 }
 
@@ -256,8 +235,8 @@ void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool h
     enum terminal_colour colour = job->status / 100 == 2 ? COLOUR_GOOD : COLOUR_BAD;
     listen_summarize(out, &job->head, clock_wall_ms() / 1000);
     encoder_print(out, " -> %s", has_colours ? terminal_colour_on(colour) : "");
-    if (job->failure != NULL)
-        terminal_escape(out, slice_text(job->failure));
+    if (job->failure.length > 0)
+        terminal_escape(out, job->failure);
     else
         encoder_decimal(out, job->status);
     encoder_print(out, "%s (%" PRIu64 " ms)\n", has_colours ? terminal_colour_off(colour) : "",
@@ -279,8 +258,8 @@ void forward_job_write_result(const struct forward_job *job, struct encoder *out
 
 void forward_job_free(struct forward_job *job)
 {
-    curl_easy_cleanup(job->easy);
-    curl_slist_free_all(job->headers);
+    if (job->service != NULL)
+        http_call_close(&job->call);
     arena_close(&job->arena);
     encoder_close(&job->response);
     free(job->fields);

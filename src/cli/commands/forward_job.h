@@ -8,15 +8,8 @@
 
 #include "base/list.h"
 #include "base/memory.h"
+#include "forward_service.h"
 #include "listen_receiver.h"
-
-#include <curl/curl.h>
-
-/* Where requests go. */
-struct forward_service {
-    const char *url;
-    const char *authorization; /* The whole header line, or NULL. */
-};
 
 /* Zero-initialised, and used for one request after another. */
 struct forward_job {
@@ -31,26 +24,26 @@ struct forward_job {
     struct slice body;
     uint64_t timeout_ms;
     uint64_t began_ms;
-    /* Its transfer. */
-    CURL *easy;
-    struct curl_slist *headers;
-    bool was_sent;
-    char error[CURL_ERROR_SIZE];
+    /* Its call. */
+    struct forward_service *service; /* NULL: it has made none yet. */
+    struct http_call call;
     /* The result. */
     bool is_late; /* There is none: the node's time-out has passed. */
     unsigned status;
-    const char *failure; /* Why the service has not answered; NULL: it has. */
+    struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
-    size_t response_bytes; /* Including those that were not kept. */
 };
 
 /* Reads one element of a poll's `data`. Returns false if it is no request. */
 bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_ms);
-/* Returns the transfer to perform, whose CURLINFO_PRIVATE is the job. Returns NULL if the job has
- * its result already. */
-CURL *forward_job_begin(struct forward_job *job, const struct forward_service *service);
-void forward_job_end(struct forward_job *job, CURLcode code);
+/* Returns false if the job has its result already. Otherwise done() will be called, and must call
+ * forward_job_end(). */
+bool forward_job_begin(struct forward_job *job, struct forward_service *service,
+                       http_call_done done);
+/* For forward_service_open(). */
+bool forward_job_allows(void *context, struct http_exchange *exchange);
+void forward_job_end(struct forward_job *job);
 /* Appends a line for a person. */
 void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool has_colours,
                           struct encoder *out);

@@ -1,0 +1,52 @@
+#include "forward_service.h"
+
+#include <stdlib.h>
+
+void forward_service_open(struct forward_service *service, uint32_t requests_max,
+                          bool (*allows)(void *context, struct http_exchange *exchange))
+{
+    uv_loop_t *loop = &service->loop;
+    struct ca_store *ca_store = ca_store_new(NULL);
+    if (uv_loop_init(loop) != 0 || uv_async_init(loop, &service->keeper, NULL) != 0)
+        abort(); /* A new process has memory and descriptors. */
+    socket_share_init(&service->sockets, 2 * requests_max);
+    service->rules = (struct http_rules){
+        .connections = connections_new(loop, requests_max, &service->sockets, ca_store),
+        .allows = allows,
+        .ca_store = ca_store,
+        .http2_targets = &service->http2_targets};
+    service->resolver = resolver_new(loop);
+    service->calls = curl_loop_new(loop, requests_max, &service->sockets, http_call_finished);
+    service->reuse = publisher_connections_new(loop);
+}
+
+void forward_service_wait(struct forward_service *service, CURLM *multi, int wait_ms)
+{
+    struct curl_waitfd events = {.fd = uv_backend_fd(&service->loop), .events = CURL_WAIT_POLLIN};
+    uv_update_time(&service->loop);
+    int own_ms = uv_backend_timeout(&service->loop);
+    curl_multi_poll(multi, &events, 1, own_ms >= 0 && own_ms < wait_ms ? own_ms : wait_ms, NULL);
+    uv_update_time(&service->loop);
+}
+
+void forward_service_run(struct forward_service *service)
+{
+    uv_run(&service->loop, UV_RUN_NOWAIT);
+}
+
+static void ignore_closed(void *context)
+{
+    (void)context;
+}
+
+void forward_service_close(struct forward_service *service)
+{
+    publisher_connections_close(service->reuse, ignore_closed, NULL);
+    connections_close(service->rules.connections, ignore_closed, NULL);
+    curl_loop_close(service->calls, ignore_closed, NULL);
+    resolver_close(service->resolver, ignore_closed, NULL);
+    uv_close((uv_handle_t *)&service->keeper, NULL);
+    uv_run(&service->loop, UV_RUN_DEFAULT);
+    uv_loop_close(&service->loop);
+    ca_store_free(service->rules.ca_store);
+}

@@ -1,0 +1,35 @@
+/* forward_service.h - the service to which `postoffice forward` posts, with what a node has for its
+ * targets (http_call.h): the same rules for connections and answers, at the same low cost.
+ *
+ * Its event loop runs within that of the polls, which are libcurl's. Thread: main. */
+#ifndef POSTOFFICE_CLI_FORWARD_SERVICE_H
+#define POSTOFFICE_CLI_FORWARD_SERVICE_H
+
+#include "src/targets/http_call.h"
+#include "src/targets/publisher_connections.h"
+
+struct forward_service {
+    const char *url;
+    const char *authorization; /* The whole header line, or NULL. */
+    /* Set by forward_service_open(). */
+    uv_loop_t loop;
+    uv_async_t keeper; /* A loop without an active handle would not wait. */
+    struct socket_share sockets;
+    struct http2_targets http2_targets;
+    struct http_rules rules;
+    struct resolver *resolver;
+    struct curl_loop *calls;
+    struct publisher_connections *reuse;
+};
+
+/* allows() is that of http_rules. */
+void forward_service_open(struct forward_service *service, uint32_t requests_max,
+                          bool (*allows)(void *context, struct http_exchange *exchange));
+/* Waits until the service or `multi` has something to do, at most for `wait_ms`. */
+void forward_service_wait(struct forward_service *service, CURLM *multi, int wait_ms);
+/* Does what is due, without waiting. Calls end in here. */
+void forward_service_run(struct forward_service *service);
+/* All calls must have been closed. */
+void forward_service_close(struct forward_service *service);
+
+#endif
