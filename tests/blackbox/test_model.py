@@ -442,10 +442,13 @@ class Life(RuleBasedStateMachine):
     @step(batch=st.lists(letters, min_size=3, max_size=3))
     def run_a_copy(self, batch):
         """It sends other messages with the ids that the next ones get."""
-        links = [each for each in self.topic.publishers if each.link and not each.paused]
-        links = [each for each in links if each.target == "up"]
-        if not links:
-            return
+        if not any(each.link for each in self.topic.publishers):
+            self._subscribe({"ordering": "strict", "link": True}, from_now=False)
+        links = [each for each in self.topic.publishers if each.link]
+        for each in links:
+            self._set_target(each, "up")
+            self._pause(each, False)
+        self.checker.settle()
         with self.site.copied():
             for other in set(self.topic.publishers) - set(links):
                 self.tell("POST", f"/api/publishers/{other.id}/pause")
