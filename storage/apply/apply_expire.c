@@ -221,6 +221,9 @@ int topic_remove(struct store *store, struct topic_state *topic, const struct ex
     if (rc == 0)
         rc = first_left(store, topic->id, &topic->row.first_position, error);
     topic->row.gone += count;
+    if (store->level >= FEATURE_LEVEL_ORIGINS && count > 0 &&
+        topic->row.gone_upto < messages[count - 1].position)
+        topic->row.gone_upto = messages[count - 1].position;
     topic->row.bytes -= bytes < topic->row.bytes ? bytes : topic->row.bytes;
     machine_touch_topic(store, topic);
     return rc;

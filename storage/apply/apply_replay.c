@@ -112,7 +112,7 @@ static void cut_range(struct store *store, const struct publisher_state *publish
 }
 
 /* Lets a link replay what a forerunner has delivered. Returns whether the topic may have removed
- * some of the range: only an older message proves that it has not. */
+ * some of the range. Without `gone_upto` only its oldest message gives a hint. */
 static bool prepare_for_centre(struct store *store, struct publisher_state *publisher,
                                const struct replay *job)
 {
@@ -126,8 +126,10 @@ static bool prepare_for_centre(struct store *store, struct publisher_state *publ
         machine_touch_publisher(store, publisher);
     }
     uint64_t from = job->from > progress->start ? job->from : progress->start;
-    return from <= job->upto && topic->gone > 0 &&
-           (topic->first_position == 0 || topic->first_position > from);
+    if (from > job->upto || topic->gone == 0)
+        return false;
+    return topic->gone_upto != 0 ? topic->gone_upto >= from
+                                 : topic->first_position == 0 || topic->first_position > from;
 }
 
 /* Removes the oldest replays that have ended, if there are too many. */

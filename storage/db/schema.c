@@ -270,17 +270,23 @@ static void topic_row_serialize(struct serializer *s, struct topic_row *row)
     serialize_u64(s, &row->scheduled);
     serialize_u64(s, &row->bytes);
     serialize_u64(s, &row->audit_id);
-    /* The options take the rest, so the highest bit of this count announces newer fields. */
+    /* The options take the rest, so the highest bits of this count announce newer fields. */
     const uint32_t extended = UINT32_C(1) << 31;
-    uint32_t count =
-        row->publishers | (row->scheduled_bytes > 0 || row->needed.count > 0 ? extended : 0);
+    const uint32_t has_gone = UINT32_C(1) << 30;
+    uint32_t count = row->publishers |
+                     (row->scheduled_bytes > 0 || row->needed.count > 0 ? extended : 0) |
+                     (row->gone_upto > 0 ? has_gone : 0);
     serialize_u32(s, &count);
     if (s->in != NULL)
-        row->publishers = count & ~extended;
+        row->publishers = count & ~(extended | has_gone);
     if ((count & extended) != 0) {
         serialize_u64(s, &row->scheduled_bytes);
         ranges_serialize(s, &row->needed);
         serialize_check(s, row->scheduled_bytes > 0 || row->needed.count > 0);
+    }
+    if ((count & has_gone) != 0) {
+        serialize_u64(s, &row->gone_upto);
+        serialize_check(s, row->gone_upto > 0);
     }
     serialize_rest(s, &row->options);
 }

@@ -267,6 +267,7 @@ struct topic_row {
      * messages from before that level wait. */
     uint64_t scheduled_bytes;
     struct ranges needed; /* A publisher needs each message in them: storage/tables/room.h. */
+    uint64_t gone_upto;   /* From FEATURE_LEVEL_ORIGINS on: the highest removed position. */
     struct slice options; /* topic_options_encode() */
 };
 void topic_row_encode(struct encoder *out, const struct topic_row *row);

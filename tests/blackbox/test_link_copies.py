@@ -5,6 +5,7 @@ import pytest
 
 from link_line import Line, booked, copy_disk, guard, link, links, listed, stored, token
 from node import run_program, wait_until
+from receiver import Reply
 from test_feature_level import wait_level
 from test_restore import backup, restore
 
@@ -193,3 +194,37 @@ def test_both_sides_tell_of_a_loss_that_cannot_be_replayed(shop, centre, line, r
     query = "topic=postoffice.events&attr.type=link.loss"
     for node in (shop, restored):
         wait_until(lambda: node.messages(query), "the notice is there")
+
+
+def expire(shop, left):
+    change = {"retention_seconds": 1}
+    assert shop.request("PATCH", f"/api/topics/{SALES}", change).status == 200
+    wait_until(lambda: len(listed(shop, SALES)) == left, "the shop has removed the others")
+    change = {"retention_seconds": 3600}
+    assert shop.request("PATCH", f"/api/topics/{SALES}", change).status == 200
+
+
+def test_an_older_dead_letter_does_not_hide_a_loss(shop, line, restorer):
+    publisher = link(shop, line.base, SALES, **QUICK)
+    line.reply = Reply(413)
+    shop.wait_state(shop.publish("too large", SALES)["id"], "dead")
+    line.reply = None
+    sell(shop, publisher, "kept")
+    put_backup = restorer()
+    sell(shop, publisher, "lost")
+    expire(shop, left=1)
+    restored = put_backup()
+    wait_until(lambda: links(restored, SALES)[0]["loss_at"], "the centre knows of the loss")
+
+
+def test_a_quiet_topic_that_replays_all_tells_of_no_loss(shop, line, restorer):
+    shop.topic("other")
+    publisher = link(shop, line.base, SALES, **QUICK)
+    sell(shop, publisher, "kept")
+    put_backup = restorer()
+    expire(shop, left=0)
+    shop.publish("takes a position", "other")
+    sell(shop, publisher, "lost")
+    restored = put_backup()
+    wait_until(lambda: stored(restored, SALES) == ["kept", ["lost"]], "the shop has replayed it")
+    assert links(restored, SALES)[0]["loss_at"] is None
