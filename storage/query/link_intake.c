@@ -233,6 +233,15 @@ static void encode_replaced(struct encoder *out, struct link_mark former,
     encode_command(out, &former, &(struct link_arrival){0}, NULL, centre);
 }
 
+/* It is stored before its messages: their topic may have no room for them. */
+static void encode_successor(struct encoder *out, struct link_mark mark, struct slice site,
+                             const struct link_centre *centre)
+{
+    mark.site = site;
+    mark.contact_ms = centre->now_ms;
+    encode_command(out, &mark, &(struct link_arrival){0}, NULL, centre);
+}
+
 int link_intake(const struct link_book *book, const struct link_key *key,
                 const struct link_arrival *arrival, const struct link_centre *centre,
                 struct encoder *out)
@@ -249,6 +258,7 @@ int link_intake(const struct link_book *book, const struct link_key *key,
         add_relatives(&mark, link_book_of_topic(book, key->topic_id), &arrival->head);
     mark.replaced = false;
     set_format(&mark, centre->level);
+    const struct link_mark unjudged = mark;
     enum link_verdict verdicts[BOUND_OPEN_POSITIONS];
     struct encoder prints = {0};
     assert(arrival->count <= BOUND_OPEN_POSITIONS);
@@ -258,6 +268,8 @@ int link_intake(const struct link_book *book, const struct link_key *key,
         encode_replaced(out, *former, centre);
     if (is_taken && spare != NULL)
         command_link_forget_encode(out, centre->now_ms, &spare->key);
+    if (is_taken && former != NULL)
+        encode_successor(out, unjudged, arrival->site, centre);
     if (is_taken)
         encode_command(out, &mark, arrival, verdicts, centre);
     encoder_close(&prints);

@@ -269,6 +269,30 @@ static void test_a_full_book_forgets_only_a_link_that_was_made_again(void **stat
     expect(centre, "1", "1");
 }
 
+static void test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew(void **state)
+{
+    struct centre *centre = *state;
+    char name[16];
+    centre->site = name;
+    for (uint32_t i = 1; i <= BOUND_LINKS_OLD; i++) {
+        snprintf(name, sizeof name, "%u", i % (BOUND_LINKS_OLD - 1));
+        centre->head.id_space = i;
+        expect(centre, "", "");
+    }
+    centre->site = "new";
+    centre->head.id_space++;
+    centre->now_ms += 6 * 24 * 3600 * 1000;
+    assert_false(judge(centre, "", &centre->entry));
+    centre->now_ms += 2 * 24 * 3600 * 1000;
+    /* All are silent, and each request looks at only some of them. */
+    for (uint32_t i = 0; i < BOUND_LINKS_OLD && !judge(centre, "", &centre->entry); i++)
+        continue;
+    assert_int_equal(apply(centre).code, 0);
+    assert_non_null(mark_of(centre));
+    assert_null(link_book_find(catalog_links(centre->catalog), &(struct link_key){1, 1, 1}));
+    assert_int_equal(reload(centre), BOUND_LINKS_OLD);
+}
+
 static void test_an_older_mark_goes_on_at_the_next_level(void **state)
 {
     struct centre *centre = *state;
@@ -463,6 +487,7 @@ int main(void)
         TEST(test_a_restored_centre_asks_for_all_of_a_link_that_its_backup_lacks),
         TEST(test_of_two_requests_by_one_mark_the_second_is_refused),
         TEST(test_a_full_book_forgets_only_a_link_that_was_made_again),
+        TEST(test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew),
         TEST(test_an_older_mark_goes_on_at_the_next_level),
         RAISED(test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked),
         RAISED(test_a_copy_with_another_token_gets_its_own_mark),
