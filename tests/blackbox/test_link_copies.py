@@ -228,3 +228,5 @@ def test_a_quiet_topic_that_replays_all_tells_of_no_loss(shop, line, restorer):
     restored = put_backup()
     wait_until(lambda: stored(restored, SALES) == ["kept", ["lost"]], "the shop has replayed it")
     assert links(restored, SALES)[0]["loss_at"] is None
+    told = run_program("link", "list", "--troubled", f"--url={restored.url}")
+    assert "no link is silent" in told.stdout + told.stderr

@@ -15,7 +15,10 @@ static int list(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/links", NULL, NULL);
-    return client_list(invocation, &path, columns, "no other Postoffice has a link to here");
+    return client_list(invocation, &path, columns,
+                       flag_given(invocation, "troubled")
+                           ? "no link is silent, or has told of a loss"
+                           : "no other Postoffice has a link to here");
 }
 
 static const struct flag list_link_flags[] = {
