@@ -69,7 +69,8 @@ static const char *tell_full(struct service *service, const struct link_arrival 
         notices_links_full(service->parts.notices, topic_id, centre->now_ms);
     }
     return centre->level >= FEATURE_LEVEL_MANY_SITES
-               ? "The centre has 65536 links, and takes no more: forget closed sites there."
+               ? "The centre has 65536 links, or nearly so and too many of this token: forget "
+                 "closed sites there."
                : "The centre has 4096 links, and takes no more below feature level 6.";
 }
 

@@ -192,7 +192,9 @@ void pipeline_pause(struct pipeline *pipeline, bool paused);
 void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms);
 /* Returns whether it is a link whose idle beats count against those of all links. */
 bool pipeline_shares_beats(const struct pipeline *pipeline);
-/* Makes the time between them so many times as long. Returns whether that is shorter than
+/* Returns whether its circuit is open for an answer that other links to the centre may not get. */
+bool pipeline_link_is_refused(const struct pipeline *pipeline);
+/* Makes the time between its beats so many times as long. Returns whether that is shorter than
  * before. */
 bool pipeline_share_beats(struct pipeline *pipeline, uint32_t share);
 /* Lets an idle link beat now, if another one's news concerns it. */

@@ -38,6 +38,12 @@ bool pipeline_shares_beats(const struct pipeline *pipeline)
     return link_beats(pipeline) && 2 * pipeline->options.retry_seconds_max >= LINK_BEAT_SECONDS;
 }
 
+bool pipeline_link_is_refused(const struct pipeline *pipeline)
+{
+    return pipeline_in_outage(pipeline) &&
+           pipeline->controller.breaker.circuit.error.class == ATTEMPT_HTTP_4XX;
+}
+
 bool pipeline_share_beats(struct pipeline *pipeline, uint32_t share)
 {
     bool is_shorter = share < pipeline->link.share;

@@ -461,6 +461,8 @@ void scheduler_run(struct scheduler *scheduler, uint64_t now_ms)
              container_of(fifo_pop(&scheduler->to_step), struct delivery_publisher, to_step),
              now_ms);
     }
+    if (scheduler->beating_changed)
+        timer_heap_set(&scheduler->timers, &scheduler->retry, now_ms + 1);
     scheduler->behind = behind;
     scheduler->turn_bytes = 0;
     set_wake(scheduler);

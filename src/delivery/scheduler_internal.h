@@ -49,6 +49,7 @@ struct delivery_publisher {
     LIST_ENTRY(delivery_publisher) link;    /* In the topic's list. */
     LIST_ENTRY(delivery_publisher) beating; /* In the scheduler's list, if `beats`. */
     bool beats;
+    bool is_refused; /* As pipeline_link_is_refused() said last. */
     bool leads;      /* It speaks for the other links ... */
     uint64_t centre; /* ... with this hash of centre and credentials. */
     struct timer timer;
@@ -155,7 +156,8 @@ void scheduler_note_link(struct scheduler *scheduler, struct delivery_publisher 
                          bool is_gone);
 /* Gives each link its share of the beats, if one has changed. */
 void scheduler_share_beats(struct scheduler *scheduler);
-void scheduler_tell_links(struct scheduler *scheduler, const struct delivery_publisher *teller,
+/* Call it after each step of a publisher. */
+void scheduler_tell_links(struct scheduler *scheduler, struct delivery_publisher *teller,
                           enum link_news news);
 
 /* scheduler_release.c: proposes releases that are due, and reads all schedules at the start. */

@@ -36,10 +36,11 @@ void scheduler_note_link(struct scheduler *scheduler, struct delivery_publisher 
     LIST_INSERT_HEAD(&scheduler->beating, publisher, beating);
 }
 
-/* The one that would beat most often leads, and of those the oldest. */
+/* Of those that the centre hears, the one that would beat most often leads, and then the oldest. */
 static uint64_t rank_of(const struct delivery_publisher *link)
 {
-    return (uint64_t)pipeline_options(link->pipeline)->retry_seconds_max << 32 |
+    return (uint64_t)link->is_refused << 63 |
+           (uint64_t)pipeline_options(link->pipeline)->retry_seconds_max << 32 |
            pipeline_id(link->pipeline);
 }
 
@@ -80,10 +81,14 @@ void scheduler_share_beats(struct scheduler *scheduler)
     free(links);
 }
 
-void scheduler_tell_links(struct scheduler *scheduler, const struct delivery_publisher *teller,
+void scheduler_tell_links(struct scheduler *scheduler, struct delivery_publisher *teller,
                           enum link_news news)
 {
     struct delivery_publisher *link;
+    if (teller->beats && teller->is_refused != pipeline_link_is_refused(teller->pipeline)) {
+        teller->is_refused = !teller->is_refused;
+        scheduler->beating_changed = true;
+    }
     if (news == NEWS_NONE || !teller->leads)
         return;
     LIST_FOREACH(link, &scheduler->beating, beating)

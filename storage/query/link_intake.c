@@ -242,6 +242,17 @@ static void encode_successor(struct encoder *out, struct link_mark mark, struct 
     encode_command(out, &mark, &(struct link_arrival){0}, NULL, centre);
 }
 
+static bool has_room(const struct link_book *book, struct slice site, uint32_t level)
+{
+    size_t own = 0;
+    if (book->count >= feature_level_links_max(level))
+        return false;
+    if (book->count >= BOUND_LINKS - BOUND_LINKS_RESERVED)
+        for (size_t i = 0; i < book->count; i++)
+            own += slice_equal(book->marks[i]->site, site);
+    return own < BOUND_LINKS_RESERVED;
+}
+
 int link_intake(const struct link_book *book, const struct link_key *key,
                 const struct link_arrival *arrival, const struct link_centre *centre,
                 struct encoder *out)
@@ -249,7 +260,7 @@ int link_intake(const struct link_book *book, const struct link_key *key,
     const struct link_mark *known = link_book_find(book, key);
     const struct link_mark *former = NULL;
     const struct link_mark *spare = NULL;
-    if (known == NULL && book->count >= feature_level_links_max(centre->level) &&
+    if (known == NULL && !has_room(book, arrival->site, centre->level) &&
         (spare = link_book_spare(book, centre->now_ms)) == NULL)
         return ERR_NO_SPACE;
     struct link_mark mark =

@@ -66,6 +66,10 @@ def uploads(line):
     return [request for request in line.arrived() if len(request.body) > 1000]
 
 
+def beat_seconds(request):
+    return struct.unpack_from("<I", gzip.decompress(request.body), 18)[0]
+
+
 def diagnosis(site, publisher):
     return site.publisher_state(publisher)["diagnosis"] or {}
 
@@ -162,8 +166,27 @@ def test_idle_links_share_their_reports(node, centre, line, topic):
     before = len(line.arrived())
     node.start()
     requests = line.wait_requests(before + 20)[before:]
-    told = [struct.unpack_from("<I", gzip.decompress(each.body), 18)[0] for each in requests]
-    assert sorted(told) == [60] + [60 * 2 * 19] * 19
+    assert sorted(map(beat_seconds, requests)) == [60] + [60 * 2 * 19] * 19
+
+
+def test_a_link_that_is_refused_does_not_report_for_its_site(node, centre, line, topic):
+    secret = token(centre, topic)
+    node.topic("t")
+    link(node, line.base, "t", "missing", bearer_token=secret)
+    for name in "ab":
+        node.topic(name)
+        link(node, line.base, name, topic, bearer_token=secret)
+    wait_contact(centre, topic, 2)
+    sent = len(line.arrived())
+
+    def reports_often():
+        time.sleep(0.5)
+        for name in "ab":
+            node.publish(1, topic=name)
+        taken = [each for each in line.arrived()[sent:] if topic in each.path]
+        return any(beat_seconds(each) == 60 for each in taken)
+
+    wait_until(reports_often, "another link has taken its place")
 
 
 # ---- Both sides tell the truth ----

@@ -293,6 +293,17 @@ static void test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew(v
     assert_int_equal(reload(centre), BOUND_LINKS_OLD);
 }
 
+static void test_one_token_does_not_fill_the_book(void **state)
+{
+    struct centre *centre = *state;
+    const struct link_book *book = catalog_links(centre->catalog);
+    for (centre->head.id_space = 1; judge(centre, "", &centre->entry); centre->head.id_space++)
+        assert_int_equal(apply(centre).code, 0);
+    assert_int_equal(book->count, BOUND_LINKS - BOUND_LINKS_RESERVED);
+    centre->site = "another";
+    expect(centre, "1", "1");
+}
+
 static void test_an_older_mark_goes_on_at_the_next_level(void **state)
 {
     struct centre *centre = *state;
@@ -488,6 +499,8 @@ int main(void)
         TEST(test_of_two_requests_by_one_mark_the_second_is_refused),
         TEST(test_a_full_book_forgets_only_a_link_that_was_made_again),
         TEST(test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew),
+        cmocka_unit_test_setup_teardown(test_one_token_does_not_fill_the_book, set_up_raised,
+                                        tear_down),
         TEST(test_an_older_mark_goes_on_at_the_next_level),
         RAISED(test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked),
         RAISED(test_a_copy_with_another_token_gets_its_own_mark),
