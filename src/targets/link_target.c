@@ -291,7 +291,8 @@ static void add_line(struct batch *batch, const struct delivery_send *send, cons
     struct link_sender sender = {.id_space = send->id_space,
                                  .message_space = send->id_space,
                                  .topic = send->topic,
-                                 .origins_from = send->origins_from};
+                                 .origins_from = send->origins_from,
+                                 .has_met = send->link != NULL && send->link->has_met};
     (void)public_id_parse(slice_text(public_id), &sender.message_space, &(uint64_t){0});
     link_line_encode(&batch->plain, &line, &sender, &batch->target->scratch);
 }

@@ -38,7 +38,7 @@ static void line_serialize(struct serializer *s, struct link_line *line)
 {
     serialize_u64(s, &line->position);
     serialize_u32(s, &line->replay_id);
-    SERIALIZE_FLAGS(s, &line->doubt);
+    SERIALIZE_FLAGS(s, &line->doubt, &line->is_brief);
 }
 
 void link_line_encode(struct encoder *out, const struct link_line *line,
@@ -47,8 +47,12 @@ void link_line_encode(struct encoder *out, const struct link_line *line,
     struct message message = line->message;
     struct provenance provenance = {
         .id_space = sender->message_space, .id = message.id, .received_ms = message.received_ms};
-    bool is_mixed = message.id >= sender->origins_from;
-    if (!message_provenance(&message, &provenance) && is_mixed)
+    struct link_line own = {
+        .position = line->position, .replay_id = line->replay_id, .doubt = line->doubt};
+    bool is_relayed = message_provenance(&message, &provenance);
+    own.is_brief = sender->has_met && !is_relayed && message.id >= sender->origins_from;
+    bool is_mixed = !own.is_brief && message.id >= sender->origins_from;
+    if (!is_relayed && is_mixed)
         provenance.id_space = provenance_origin_space(provenance.id_space, &message);
     /* Before the restore the site had another link, whose mark the centre cannot use. */
     provenance.maybe_duplicate |= sender->message_space != sender->id_space;
@@ -59,7 +63,7 @@ void link_line_encode(struct encoder *out, const struct link_line *line,
                              (is_mixed ? (uint32_t)message.id : 0));
     message.provenance = encoder_slice(scratch);
     message.topic_id = 0;
-    line_serialize(&(struct serializer){.out = out}, serialize_const(line));
+    line_serialize(&(struct serializer){.out = out}, &own);
     encoder_u32(out, (uint32_t)message_encoded_size(&message));
     message_encode(out, &message);
 }
@@ -77,6 +81,22 @@ static uint64_t fingerprint_of(const struct link_line *line, struct slice record
                                 line->position ^ (uint64_t)line->replay_id << 40);
 }
 
+/* Does what link_line_encode() has left out. An even id space shows that it is done. */
+static void complete(struct link_line *line)
+{
+    enum { ID_SPACE_OFFSET = 1 }; /* Behind the flags. */
+    struct provenance *provenance = &line->provenance;
+    struct message published = line->message;
+    if (provenance->via.length != sizeof(uint64_t) || (provenance->id_space & 1) == 0)
+        return;
+    published.id = provenance->id;
+    published.received_ms = provenance->received_ms;
+    provenance->id_space = provenance_origin_space(provenance->id_space, &published);
+    put_u64(serialize_const(line->message.provenance.data + ID_SPACE_OFFSET), provenance->id_space);
+    put_u64(serialize_const(provenance->via.data),
+            get_u64(provenance->via.data) ^ (uint32_t)provenance->id);
+}
+
 int link_line_next(struct slice *body, struct link_line *ret_line)
 {
     struct decoder in = decoder_of(*body);
@@ -91,11 +111,14 @@ int link_line_next(struct slice *body, struct link_line *ret_line)
     int rc = serializer_result(&s);
     if (rc != 0)
         return rc;
-    ret_line->fingerprint = fingerprint_of(ret_line, record);
-    rc = message_next(&record, &ret_line->message);
-    if (rc == ERR_END || (rc == 0 && record.length > 0))
+    struct slice rest = record;
+    rc = message_next(&rest, &ret_line->message);
+    if (rc == ERR_END || (rc == 0 && rest.length > 0))
         rc = ERR_CORRUPT;
     ret_line->code =
         rc != 0 ? rc : provenance_decode(ret_line->message.provenance, &ret_line->provenance);
+    if (ret_line->code == 0 && ret_line->is_brief)
+        complete(ret_line);
+    ret_line->fingerprint = fingerprint_of(ret_line, record);
     return 0;
 }

@@ -40,6 +40,9 @@ struct link_line {
     uint64_t position; /* In the site's topic. */
     uint32_t replay_id;
     bool doubt; /* An earlier request with it may have arrived. */
+    /* It has its public id, from which the centre derives the origin id and its place's entry: those
+     * do not compress. The encoder sets it. */
+    bool is_brief;
     /* The rest is set by link_line_next(). */
     int code; /* 0, or why the record cannot be decoded. */
     struct message message;
@@ -59,13 +62,15 @@ struct link_sender {
     uint64_t message_space; /* That of the message: another one if it is older than a restore. */
     struct slice topic;
     uint64_t origins_from; /* The first id that gets an origin id of its own (provenance.h). */
+    bool has_met;          /* As in the head: the centre takes brief lines. */
 };
 /* Appends a line with its position, replay, doubt and message. `scratch` is emptied. */
 void link_line_encode(struct encoder *out, const struct link_line *line,
                       const struct link_sender *sender, struct encoder *scratch);
 /* Returns the size that a line with this message has at most. */
 size_t link_line_size(const struct message *message);
-/* Removes the next line from the body, and borrows from it. Errors: ERR_END; ERR_CORRUPT and
+/* Removes the next line from the body, and borrows from it. Completes a brief line in place, so that
+ * both forms have one fingerprint. Errors: ERR_END; ERR_CORRUPT and
  * ERR_VERSION if no further line can be found. */
 int link_line_next(struct slice *body, struct link_line *ret_line);
 

@@ -325,7 +325,7 @@ void link_send(struct node *node, const struct delivery_send *send)
                                    .doubt = send->doubt,
                                    .message = send->shared->message};
     const struct link_sender sender = {request->head.id_space, request->head.id_space, send->topic,
-                                       catalog_origins_from(node->catalog)};
+                                       catalog_origins_from(node->catalog), request->head.has_met};
     oracle_dispatches(node, send->publisher_id);
     request->sends[request->count++] = *send;
     shared_message_ref(send->shared);

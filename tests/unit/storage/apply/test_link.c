@@ -105,7 +105,7 @@ static struct link_key key_of(struct centre *centre)
 static bool judge(struct centre *centre, const char *digits, struct encoder *out)
 {
     const struct link_sender sender = {centre->head.id_space, centre->head.id_space,
-                                       slice_text("s"), UINT64_MAX};
+                                       slice_text("s"), UINT64_MAX, false};
     struct link_line lines[LINES_MAX];
     struct link_arrival arrival = {.head = centre->head,
                                    .lines = lines,
@@ -464,6 +464,29 @@ static void test_after_the_repair_of_a_mark_repeats_are_marked(void **state)
     expect(centre, "12", "1?2?");
 }
 
+static void test_a_brief_line_is_the_same_as_a_whole_one(void **state)
+{
+    const struct link_line line = {
+        .position = 9, .message = {.id = 8, .received_ms = 5, .payload = slice_text("1")}};
+    struct encoder bodies[2] = {0};
+    struct encoder scratch = {0};
+    struct link_line read[2];
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        link_line_encode(&bodies[i], &line, &(struct link_sender){7, 7, slice_text("s"), 1, i == 1},
+                         &scratch);
+        assert_int_equal(link_line_next((struct slice[]){encoder_slice(&bodies[i])}, &read[i]), 0);
+        assert_int_equal(read[i].is_brief, i == 1);
+    }
+    assert_int_equal(read[0].fingerprint, read[1].fingerprint);
+    assert_true(read[0].provenance.id_space == read[1].provenance.id_space &&
+                read[1].provenance.id_space != 7);
+    assert_int_equal(provenance_public_space(&read[1].provenance, &read[1].message), 7);
+    encoder_close(&bodies[0]);
+    encoder_close(&bodies[1]);
+    encoder_close(&scratch);
+}
+
 /* Another version must read the same bytes, and find the same fingerprint. */
 static void test_the_formats_are_frozen(void **state)
 {
@@ -511,6 +534,7 @@ int main(void)
         RAISED(test_a_site_is_silent_when_its_most_frequent_link_is),
         TEST(test_marks_go_with_their_topic),
         TEST(test_after_the_repair_of_a_mark_repeats_are_marked),
+        TEST(test_a_brief_line_is_the_same_as_a_whole_one),
         TEST(test_the_formats_are_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
