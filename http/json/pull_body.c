@@ -3,7 +3,13 @@
 
 #include <stdio.h>
 
-enum { MAX_DEFAULT = 10, RECEIPT_MAX = 64, FETCHER_MAX = 64 };
+enum {
+    MAX_DEFAULT = 10,
+    RECEIPT_MAX = 64,
+    FETCHER_MAX = 64,
+    /* A poll holds its body while it waits, in memory that it shares with publishing. */
+    WAITING_BYTES_MAX = 64 * 1024,
+};
 
 /* Moves the errors of a result to the list's, as /results/3/status. */
 static void add_errors(struct body_fields *list, uint32_t index, const struct problem *errors)
@@ -78,6 +84,8 @@ void request_body_poll(struct slice body, struct arena *arena, struct problem *p
         return;
     body_fields_integer(&fields, "max", 0, BOUND_POLL_REQUESTS, &ret_poll->max);
     body_fields_integer(&fields, "wait_seconds", 0, PULL_WAIT_SECONDS_MAX, &ret_poll->wait_seconds);
+    if (body.length > WAITING_BYTES_MAX)
+        ret_poll->wait_seconds = 0;
     body_fields_text(&fields, "fetcher", BODY_OPTIONAL, FETCHER_MAX, &fetcher);
     ret_poll->fetcher = key_hash(fetcher);
     read_results(&fields, ret_poll);

@@ -14,6 +14,7 @@ from node import free_port, run_program, wait_until
 from puller import SECRET, TARGET, cause, delivery, metric
 from receiver import Reply, fail, hang, ok
 from test_feature_level import wait_level
+from test_https_targets import Secure
 
 
 @pytest.fixture
@@ -78,6 +79,34 @@ def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
     soon = (datetime.now(timezone.utc) + timedelta(minutes=5)).isoformat()
     assert delivery(orders, message)["next_attempt_at"] > soon
     assert forward.stop() == 0
+
+
+@pytest.mark.sanitize
+def test_an_https_service_needs_a_trusted_certificate(orders, authority, new_forward, request):
+    service = Secure(authority.server("localhost"))
+    request.addfinalizer(service.close)
+    orders.publisher(TARGET, max_attempts=1, retry_max_seconds=1)
+    message = orders.publish(1)["id"]
+    forward = new_forward([orders], service.url)
+    forward.wait_output("certificate")
+    assert forward.stop() == 0 and service.requests == []
+    new_forward([orders], service.url, env={"SSL_CERT_FILE": str(authority.file)})
+    orders.wait_state(message, "delivered")
+    done = run_program("forward", service.url, "--target-ca=/missing", f"--url={orders.url}")
+    assert done.returncode == 2 and "No such file" in done.stderr
+
+
+@pytest.mark.sanitize
+def test_results_fit_into_a_small_limit_for_bodies(new_node, receiver, new_forward):
+    node = new_node("--max-body-bytes=2048", "--max-message-bytes=1024")
+    wait_level(node)
+    node.topic()
+    publisher = node.publisher(TARGET, dead_statuses=[422])["id"]
+    node.publish_many(range(4))
+    receiver.behaviour = fail(422, body=b"x" * 4000)
+    new_forward([node], receiver.url)
+    wait_until(lambda: node.publisher_state(publisher)["dead"] == 4, "all have their results")
+    assert len(receiver.arrived()) == 4
 
 
 def test_a_stop_finishes_what_it_has(orders, new_receiver, new_forward):

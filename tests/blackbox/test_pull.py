@@ -324,6 +324,33 @@ def test_a_publisher_changes_between_receivers_and_goes(admin, receiver):
     assert poll(second, [result(held[1])])["stale"] == [held[1]["receipt"]]
 
 
+@pytest.mark.sanitize
+def test_what_is_taken_back_before_it_is_fetched_stays_back(orders):
+    changes = {
+        "paused": ("POST", "/api/publishers/{publisher}/pause", None),
+        "moved": ("PATCH", "/api/publishers/{publisher}", {"target": "pull://other/"}),
+        "deleted": ("DELETE", "/api/publishers/{publisher}", None),
+        "gone": ("DELETE", "/api/topics/gone?force=true", None),
+        "erased": ("POST", "/api/topics/erased/erase", {"key": "k"}),
+    }
+    publishers = {}
+    for topic in [*changes, "kept"]:
+        orders.topic(topic)
+        publishers[topic] = orders.publisher(TARGET, topic)["id"]
+        orders.publish_keyed(topic, "k", topic)
+    orders.publisher(TARGET)
+    offered = fetch(orders)  # Each publisher has granted one request for that poll.
+    for topic, (method, path, body) in changes.items():
+        answer = orders.request(method, path.format(publisher=publishers[topic]), body)
+        assert answer.status // 100 == 2, answer
+    orders.publish("last")
+    got = []
+    while '"last"' not in got:
+        got += [each["body"] for each in fetch(orders)]
+    assert set(got) | {'"kept"'} == {'"kept"', '"last"'}
+    poll(orders, map(result, offered), max=0)
+
+
 def test_definitions_have_pull_targets(orders, tmp_path):
     file = tmp_path / "definitions.json"
     publishers = [{"topic": "orders", "target": f"pull://{name}"} for name in ("a", "A", "a/b")]
@@ -360,6 +387,14 @@ def test_waiting_polls_are_bounded_and_leave_room_for_publishing(new_node):
     settle(late, fetch(late))
     assert node.stop() == 0
     assert {each.getresponse().status for each in waiting} == {200}
+
+
+def test_a_large_poll_does_not_wait(orders):
+    """Its body counts against the memory that all requests share."""
+    large = {"receipt": "a", "status": 500, "body": "x" * 65536}
+    connection = open_poll(orders, results=[large])
+    connection.sock.settimeout(40)  # It asks for 50 seconds.
+    assert json.load(connection.getresponse())["stale"] == ["a"]
 
 
 # ---- A cluster ----

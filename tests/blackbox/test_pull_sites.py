@@ -6,7 +6,7 @@ import time
 import pytest
 
 from link_line import Line, copy_disk, guard, link, links, stored, token, wait_contact
-from node import wait_until
+from node import Node, wait_until
 from puller import cause
 from test_feature_level import wait_level
 
@@ -110,3 +110,23 @@ def test_a_restored_shop_that_starts_after_forward_gets_what_it_has_lost(chain, 
     wait_level(shop)
     wait_until(lambda: len(stored(shop, "prices")) == 6, "all are there again")
     assert stored(shop, "prices") == [0, 1, 2, [3], [4], [5]]
+
+
+def test_once_and_in_order_from_a_centre_whose_leader_changes(cluster, node, new_forward):
+    leader = cluster.wait_leader()
+    wait_level(node)
+    for each in (leader, node):
+        each.topic("prices")
+    link(leader, "pull://anonymous", "prices", seconds_timeout=5)
+    new_forward(cluster.nodes, node.url)
+    wait_contact(node, "prices")
+    faults = {0: lambda old: cluster.make_leader(cluster.others(old)[0]), 20: Node.kill}
+    for first, fault in faults.items():
+        leader = cluster.wait_leader()
+        for number in range(first, first + 20):
+            leader.publish(number, topic="prices")
+        fault(leader)
+    cluster.wait_leader(leader, cluster.others(leader)).publish(40, topic="prices")
+    wait_until(lambda: len(stored(node, "prices")) > 40, "all are stored")
+    assert stored(node, "prices") == list(range(41))
+    leader.start()

@@ -387,6 +387,22 @@ def test_what_level_6_changes_is_applied_as_before(old_cluster, receiver, new_le
 
 
 @needs_released
+@pytest.mark.parametrize("old_cluster", ["0.4.0"], indirect=True)
+def test_pull_is_refused_beside_a_released_member(old_cluster):
+    new, old, _ = old_cluster.nodes
+    restart_with(old_cluster, new, BINARY)
+    new.topic()
+    body = {"topic": "orders", "target": "pull://anonymous/"}
+    old_cluster.make_leader(new)
+    for node in (new, old):
+        assert "feature level 6" in node.post("/api/publishers", body).errors["target"][0]
+    assert new.post("/api/pull", {"wait_seconds": 0}).json()["publishers"] == 0
+    old_cluster.make_leader(old)
+    assert list(new.post("/api/publishers", body).errors) == ["target"]
+    assert new.post("/api/pull", {"wait_seconds": 0}).status == 404
+
+
+@needs_released
 def test_a_volume_lost_during_the_upgrade(old_cluster):
     """Members cannot change while one runs the released program: the emptied one says
     so, and is rebuilt once all are upgraded."""

@@ -15,10 +15,12 @@
 #include "src/targets/header_rule.h"
 #include "storage/model/pull.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 enum {
     MAX_DEFAULT = 64,
@@ -57,6 +59,7 @@ struct forwarder {
     uint32_t working;
     struct jobs done;
     struct jobs spare;
+    size_t results_bytes_max;
     uint64_t gather_ms; /* Until then nothing is sent while a request is working; 0: not set. */
     uint64_t rest_ms;   /* No poll begins before. */
     uint64_t retry_ms;  /* After a failure nothing is sent before. */
@@ -228,6 +231,18 @@ static void take_failure(struct forwarder *forwarder, const struct channel *chan
         forwarder->status = STATUS_FAILED;
 }
 
+/* The node or a proxy has refused a poll for its size. Repeated as it is, it would block all work. */
+static void shrink_results(struct forwarder *forwarder, const struct channel *channel)
+{
+    struct forward_job *first = TAILQ_FIRST(&channel->results);
+    if (first == NULL)
+        return;
+    if (TAILQ_NEXT(first, link) == NULL)
+        first->response.length /= 4;
+    else
+        forwarder->results_bytes_max = channel->body.length / 4;
+}
+
 static void end_poll(struct forwarder *forwarder, struct channel *channel, CURLcode code,
                      uint64_t now_ms)
 {
@@ -239,6 +254,8 @@ static void end_poll(struct forwarder *forwarder, struct channel *channel, CURLc
     }
     if (answer.status / 100 == 2)
         answer_unreadable(&answer);
+    if (answer.status == 413)
+        shrink_results(forwarder, channel);
     (void)client_tries_next(channel->client, &answer);
     TAILQ_CONCAT(&forwarder->done, &channel->results, link);
     take_failure(forwarder, channel, &answer, now_ms);
@@ -252,7 +269,7 @@ static void write_results(struct forwarder *forwarder, struct channel *channel, 
     struct forward_job *job;
     uint32_t count = 0;
     while ((job = TAILQ_FIRST(&forwarder->done)) != NULL && count < BOUND_POLL_REQUESTS &&
-           body->length < RESULTS_BYTES_MAX) {
+           (count == 0 || body->length < forwarder->results_bytes_max)) {
         bool is_stale = job->began_ms + job->timeout_ms + RESULT_KEPT_MS < now_ms;
         TAILQ_REMOVE(&forwarder->done, job, link);
         TAILQ_INSERT_TAIL(is_stale ? &forwarder->spare : &channel->results, job, link);
@@ -375,6 +392,20 @@ static void run_loop(struct forwarder *forwarder)
 
 /* ---- The command ---- */
 
+static const char *find_target_ca(const struct invocation *invocation)
+{
+    const char *file = flag_text(invocation, "target-ca");
+    if (file == NULL)
+        file = getenv("SSL_CERT_FILE");
+    if (file == NULL || file[0] == '\0')
+        return NULL;
+    int number = access(file, R_OK) != 0 ? errno : 0;
+    if (number != 0)
+        usage_error(invocation, "--target-ca, or SSL_CERT_FILE, is %s: %s",
+                    setting_text_shown_path(file), strerror(number));
+    return file;
+}
+
 static void read_service(struct forwarder *forwarder, struct encoder *authorization)
 {
     const struct invocation *invocation = forwarder->invocation;
@@ -397,8 +428,10 @@ static void read_service(struct forwarder *forwarder, struct encoder *authorizat
         encoder_print(authorization, "authorization: Bearer %s", token);
     forwarder->service = (struct forward_service){
         .url = url, .authorization = token != NULL ? encoder_text(authorization) : NULL};
-    if (url != NULL)
+    if (url != NULL) {
+        forwarder->service.ca_file = find_target_ca(invocation);
         return;
+    }
     forwarder->printer = memory_new_zeroed(1, sizeof *forwarder->printer);
     if (secret != NULL && !signature_key_read(slice_text(secret), &forwarder->printer->keys[0]))
         usage_error(invocation, "--secret is not whsec_ and the base64 of 24 to 64 bytes");
@@ -448,6 +481,7 @@ static int run(struct invocation *invocation)
                                      .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
     struct forwarder forwarder = {.invocation = invocation,
                                   .max = flag_number(invocation, "max", MAX_DEFAULT),
+                                  .results_bytes_max = RESULTS_BYTES_MAX,
                                   .has_colours = terminal_has_colours(),
                                   .told_status = -1};
     struct encoder authorization = {0};
@@ -491,6 +525,11 @@ static const struct flag flags[] = {
      .value = "TOKEN",
      .help = "the token for the service at URL (default: POSTOFFICE_BEARER_TOKEN, which other "
              "users cannot see)"},
+    {.name = "target-ca",
+     .kind = FLAG_FILE,
+     .value = "FILE",
+     .help = "CA certificates (PEM) for an https URL, in addition to the system's (default: "
+             "SSL_CERT_FILE)"},
     {.name = "secret",
      .kind = FLAG_TEXT,
      .value = "SECRET",

@@ -6,7 +6,7 @@ void forward_service_open(struct forward_service *service, uint32_t requests_max
                           bool (*allows)(void *context, struct http_exchange *exchange))
 {
     uv_loop_t *loop = &service->loop;
-    struct ca_store *ca_store = ca_store_new(NULL);
+    struct ca_store *ca_store = ca_store_new(service->ca_file);
     if (uv_loop_init(loop) != 0 || uv_async_init(loop, &service->keeper, NULL) != 0)
         abort(); /* A new process has memory and descriptors. */
     socket_share_init(&service->sockets, 2 * requests_max);
