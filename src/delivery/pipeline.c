@@ -396,6 +396,7 @@ static bool begin_request(struct pipeline *pipeline, uint64_t now_ms)
     /* The next step settles a message that is lost. */
     if (slot == NULL || slot->shared->message.lost || !bucket_take(&pipeline->bucket, now_ms))
         return false;
+    pipeline->turn = (uint32_t)(slot - pipeline->slots.array) + 1;
     slot->ahead = sending;
     slot->filled = 2 * pipeline->slots.window > window;
     slot->number = pace_sent(&pipeline->controller.pace, now_ms);

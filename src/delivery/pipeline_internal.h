@@ -156,6 +156,7 @@ struct pipeline {
     struct slots slots;
     bool has_erased; /* One of the slots may be erased. */
     uint32_t joined; /* The index of the slot that a sequence was last continued with. */
+    uint32_t turn;   /* The index behind the slot that was sent last. */
     struct order order;
     struct {
         struct slot *next; /* Of the request that is being dispatched, ... */

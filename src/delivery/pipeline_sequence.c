@@ -73,14 +73,20 @@ bool sequence_takes_followers(const struct pipeline *pipeline, const struct pref
 
 /* ---- Sending ---- */
 
-struct slot *sequence_next_first(const struct pipeline *pipeline)
+static struct slot *first_from(const struct pipeline *pipeline, uint32_t at)
 {
     struct slot *slot;
-    uint32_t at = 0;
     do
         slot = slots_next(&pipeline->slots, SLOT_READY, &at);
     while (slot != NULL && (slot->before != 0 || slot->behind));
     return slot;
+}
+
+/* Under a rate limit slots wait while lower ones are filled again, so they take turns. */
+struct slot *sequence_next_first(const struct pipeline *pipeline)
+{
+    struct slot *slot = pipeline->bucket.rate != 0 ? first_from(pipeline, pipeline->turn) : NULL;
+    return slot != NULL ? slot : first_from(pipeline, 0);
 }
 
 /* The ordering may have changed since they were opened. */
