@@ -156,12 +156,12 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         repeat-unmarked doubt-unread half-delivered waiting-unasked
         pause-ignored decision-dropped outage-counted
         gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
-        replay-unfiltered erasure-unheard purge-unbounded shares-ignored
+        replay-unfiltered erasure-unheard shares-ignored
         retention-unasked retention-idle passing-unheard purge-leaves counters-drift deferred-lost
         level-unasked batch-apart follower-overtakes)
     sim_mutant(${mutant} 200 --members stay)
 endforeach()
-foreach(mutant old-answers old-requests deletion-unheard b3-settle b14)
+foreach(mutant old-answers old-requests deletion-unheard purge-unbounded b3-settle b14)
     sim_mutant(${mutant} 3000 --members stay)
 endforeach()
 foreach(mutant mistyped exchange two-voters promote-early change-early
@@ -202,7 +202,7 @@ sim_mutant(damaged-stays 20 --script damaged_leader)
 sim_mutant(stale-read 20 --script stale_read)
 sim_mutant(lagging-counts 20 --script lagging_voter)
 # These test the tests, and search for long, so they run only nightly.
-foreach(mutant old-answers deletion-unheard b3-settle b14)
+foreach(mutant old-answers deletion-unheard purge-unbounded b3-settle b14)
     set_property(TEST sim/without/${mutant} APPEND PROPERTY LABELS heavy)
 endforeach()
 set_property(TEST storage/test_twists APPEND PROPERTY LABELS heavy)
