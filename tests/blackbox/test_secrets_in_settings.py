@@ -58,7 +58,6 @@ def test_in_any_other_setting(secret):
     "arguments",
     [
         ["serve", f"--secret={SECRETS[0]}"],
-        ["serve", f"--cluster-secret={SECRETS[0]}"],
         ["status", "--url=me:TOPSECRET@127.0.0.1:1"],
         ["status", f"--ca-file={SECRETS[2]}"],
         ["publisher", "change", 1, "--header=authorization: TOPSECRET"],
@@ -69,6 +68,12 @@ def test_in_any_other_setting(secret):
 def test_in_flags(shared, arguments):
     done = run_program(*arguments, env={"POSTOFFICE_URL": shared.url})
     assert done.returncode == 2
+    assert_silent(done)
+
+
+def test_in_the_abbreviation_of_a_files_flag(tmp_path):
+    done = run_program("serve", f"--cluster-secret={SECRETS[0]}", f"--data-dir={tmp_path}")
+    assert done.returncode == 1 and "--cluster-secret-file: there is no file" in done.stderr
     assert_silent(done)
 
 
