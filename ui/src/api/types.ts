@@ -1239,9 +1239,9 @@ export interface components {
             /** @description The node's --topic-max-bytes; absent if it has none. */
             default_backlog_bytes?: number;
             indexed_fields: string[];
-            /** @enum {unknown} */
+            /** @enum {string|null} */
             inbox: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
-            /** @enum {unknown} */
+            /** @enum {string|null} */
             inbox_secret: "***" | null;
             inbox_headers: string[];
             inbox_id: string | null;
@@ -1258,7 +1258,7 @@ export interface components {
                 stored: number;
                 repeated: number;
                 refused: number;
-                /** @enum {unknown} */
+                /** @enum {string|null} */
                 trouble: "only_refuses" | "too_large" | null;
             } | null;
             /** Format: date-time */
@@ -1773,7 +1773,7 @@ export interface components {
             payload: unknown;
             /**
              * @description How the payload holds the body that an inbox has received: as it is, as a string, or as a string in base64. null: it did not come through an inbox.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             payload_encoding: "json" | "text" | "base64" | null;
             /** @description The content type that an inbox has received. */
