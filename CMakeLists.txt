@@ -109,8 +109,12 @@ target_link_libraries(delivery_links PRIVATE project_options
     $<TARGET_FILE:model> $<TARGET_FILE:base>
     PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads m)
 add_dependencies(delivery_links delivery storage model base)
-add_layer(targets src/targets http_rules wire delivery storage base PkgConfig::UV
-    PkgConfig::CURL PkgConfig::CARES PkgConfig::OPENSSL)
+add_layer(targets_address src/targets/address model PkgConfig::UV PkgConfig::CARES)
+add_layer(targets_client src/targets/client targets_address wire PkgConfig::CURL
+    PkgConfig::OPENSSL)
+add_layer(targets_tokens src/targets/tokens targets_client)
+add_layer(targets_request src/targets/request http_rules delivery)
+add_layer(targets src/targets targets_tokens targets_request)
 add_layer(access src/access base storage PkgConfig::OPENSSL)
 add_layer(datadir src/datadir base)
 add_layer(offline src/offline datadir storage raftlog base)

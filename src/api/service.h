@@ -21,7 +21,7 @@
 #include "src/replication/reads.h"
 #include "src/replication/scrubber.h"
 #include "src/replication/watermarks.h"
-#include "src/targets/address_policy.h"
+#include "src/targets/address/address_policy.h"
 #include "storage/apply/writer.h"
 #include "storage/query/catalog.h"
 #include "storage/search/index.h"

@@ -22,7 +22,7 @@
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "src/targets/link_target.h"
-#include "src/targets/signature.h"
+#include "src/targets/request/signature.h"
 #include "storage/model/feature_level.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "src/leader/level_raise.h"
 #include "src/targets/publisher_rule.h"
-#include "src/targets/pubsub_message.h"
+#include "src/targets/request/pubsub_message.h"
 #include "storage/model/feature_level.h"
 
 static int run_publisher(struct service_read *read, struct view *view, struct error *error)

@@ -6,8 +6,8 @@
 #include "base/json_write.h"
 #include "base/public_id.h"
 #include "http/json/attempt_write.h"
-#include "src/targets/outgoing.h"
-#include "src/targets/pubsub_message.h"
+#include "src/targets/request/outgoing.h"
+#include "src/targets/request/pubsub_message.h"
 
 static void write_body(struct json_writer *json, const struct outgoing *outgoing)
 {

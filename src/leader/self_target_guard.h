@@ -12,8 +12,8 @@
 #define POSTOFFICE_LEADER_SELF_TARGET_GUARD_H
 
 #include "src/replication/gateway.h"
-#include "src/targets/address_policy.h"
-#include "src/targets/resolver.h"
+#include "src/targets/address/address_policy.h"
+#include "src/targets/address/resolver.h"
 
 enum { GUARDED_ENDPOINTS = 2 * PEERS_MAX };
 

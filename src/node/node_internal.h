@@ -33,11 +33,11 @@
 #include "src/replication/proposer.h"
 #include "src/replication/reads.h"
 #include "src/replication/scrubber.h"
-#include "src/targets/google_token.h"
 #include "src/targets/http_target.h"
 #include "src/targets/link_target.h"
 #include "src/targets/pubsub_target.h"
 #include "src/targets/target_kinds.h"
+#include "src/targets/tokens/google_token.h"
 #include "storage/apply/writer.h"
 #include "storage/query/catalog.h"
 

@@ -4,7 +4,7 @@
 #define POSTOFFICE_TARGET_POLICY_H
 
 #include "settings.h"
-#include "src/targets/address_policy.h"
+#include "src/targets/address/address_policy.h"
 
 /* Fills the policy. The cluster's own addresses are those on which this node listens, and those of
  * first members that are given as addresses; leader/self_target_guard.h adds the members that are

@@ -5,7 +5,7 @@
 #define POSTOFFICE_TARGET_PROXY_SETTING_H
 
 #include "settings.h"
-#include "src/targets/target_proxy.h"
+#include "src/targets/address/target_proxy.h"
 
 enum { TARGET_PROXY_FILE_SIZE = 4096 };
 

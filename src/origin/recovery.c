@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "http/json/target.h"
-#include "src/targets/http_call.h"
+#include "src/targets/client/http_call.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 #include "storage/model/target_place.h"

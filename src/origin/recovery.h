@@ -10,10 +10,10 @@
 #include "src/replication/proposer.h"
 #include "src/replication/reads.h"
 #include "src/replication/watermarks.h"
-#include "src/targets/address_policy.h"
-#include "src/targets/ca_store.h"
-#include "src/targets/resolver.h"
-#include "src/targets/socket_share.h"
+#include "src/targets/address/address_policy.h"
+#include "src/targets/address/resolver.h"
+#include "src/targets/client/ca_store.h"
+#include "src/targets/client/socket_share.h"
 #include "storage/query/catalog.h"
 
 struct recovery;

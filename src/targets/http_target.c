@@ -4,11 +4,11 @@
 #include "base/endpoint.h"
 #include "base/list.h"
 #include "base/memory.h"
-#include "echo_mask.h"
-#include "http_call.h"
-#include "oauth_tokens.h"
-#include "outgoing.h"
-#include "publisher_connections.h"
+#include "src/targets/client/http_call.h"
+#include "src/targets/client/publisher_connections.h"
+#include "src/targets/request/echo_mask.h"
+#include "src/targets/request/outgoing.h"
+#include "src/targets/tokens/oauth_tokens.h"
 #include "storage/model/attempt.h"
 
 #include <assert.h>

@@ -5,13 +5,13 @@
 #ifndef POSTOFFICE_TARGETS_HTTP_TARGET_H
 #define POSTOFFICE_TARGETS_HTTP_TARGET_H
 
-#include "address_policy.h"
-#include "ca_store.h"
 #include "pull_target.h"
-#include "resolver.h"
-#include "socket_share.h"
 #include "src/delivery/target.h"
-#include "target_proxy.h"
+#include "src/targets/address/address_policy.h"
+#include "src/targets/address/resolver.h"
+#include "src/targets/address/target_proxy.h"
+#include "src/targets/client/ca_store.h"
+#include "src/targets/client/socket_share.h"
 
 /* Borrowed until the target is closed. */
 struct http_target_parts {

@@ -1,10 +1,10 @@
 #include "link_target.h"
 
+#include "base/json_find.h"
 #include "base/json_scan.h"
 #include "base/list.h"
 #include "base/public_id.h"
 #include "http/wire/gzip.h"
-#include "json_find.h"
 #include "storage/model/command.h"
 
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 #include "publisher_rule.h"
 
-#include "header_rule.h"
 #include "link_target.h"
-#include "pubsub_message.h"
-#include "signature.h"
+#include "src/targets/request/header_rule.h"
+#include "src/targets/request/pubsub_message.h"
+#include "src/targets/request/signature.h"
 #include "storage/model/command.h"
 
 static const char *check_secret(struct slice secret)

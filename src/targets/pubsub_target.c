@@ -4,10 +4,10 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/table.h"
-#include "google_token.h"
-#include "http_call.h"
-#include "outgoing.h"
-#include "pubsub_message.h"
+#include "src/targets/client/http_call.h"
+#include "src/targets/request/outgoing.h"
+#include "src/targets/request/pubsub_message.h"
+#include "src/targets/tokens/google_token.h"
 
 #include <stdlib.h>
 

@@ -14,11 +14,11 @@
 #ifndef POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 #define POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 
-#include "ca_store.h"
-#include "resolver.h"
-#include "socket_share.h"
 #include "src/delivery/target.h"
-#include "target_proxy.h"
+#include "src/targets/address/resolver.h"
+#include "src/targets/address/target_proxy.h"
+#include "src/targets/client/ca_store.h"
+#include "src/targets/client/socket_share.h"
 
 #define PUBSUB_ENDPOINT "https://pubsub.googleapis.com"
 

@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/memory.h"
-#include "echo_mask.h"
-#include "outgoing.h"
+#include "src/targets/request/echo_mask.h"
+#include "src/targets/request/outgoing.h"
 #include "storage/model/attempt.h"
 #include "storage/model/options.h"
 

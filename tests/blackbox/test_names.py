@@ -33,7 +33,7 @@ def server():
 
 
 # Refused, and of this machine: should the guard fail, nobody else is asked. Which
-# addresses are refused by default is for tests/unit/targets/test_address_policy.c.
+# addresses are refused by default is for tests/unit/targets/address/test_address_policy.c.
 DENIED = "127.0.0.6"
 
 

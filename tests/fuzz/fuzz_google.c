@@ -2,8 +2,8 @@
  * file that is taken has what its use needs. */
 #include "fuzz.h"
 
-#include "src/targets/google_credentials.h"
-#include "src/targets/pubsub_message.h"
+#include "src/targets/request/pubsub_message.h"
+#include "src/targets/tokens/google_credentials.h"
 
 static void judge_answer(struct slice input)
 {

@@ -4,7 +4,7 @@
 #include "fuzz.h"
 
 #include "base/json_scan.h"
-#include "src/targets/outgoing.h"
+#include "src/targets/request/outgoing.h"
 #include "storage/model/command.h"
 
 #include <jansson.h>

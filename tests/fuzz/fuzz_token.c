@@ -2,8 +2,8 @@
  * client's secret. */
 #include "fuzz.h"
 
-#include "src/targets/token_answer.h"
-#include "src/targets/token_cache.h"
+#include "src/targets/tokens/token_answer.h"
+#include "src/targets/tokens/token_cache.h"
 
 static void read_answer(struct slice input, const struct attempt *attempt)
 {

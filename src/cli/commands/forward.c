@@ -12,7 +12,7 @@
 #include "forward_job.h"
 #include "src/cli/client/client_internal.h"
 #include "src/cli/term/terminal.h"
-#include "src/targets/header_rule.h"
+#include "src/targets/request/header_rule.h"
 #include "storage/model/pull.h"
 
 #include <errno.h>

@@ -6,7 +6,7 @@
 #include "base/json_scan.h"
 #include "base/json_write.h"
 #include "src/cli/term/terminal.h"
-#include "src/targets/header_rule.h"
+#include "src/targets/request/header_rule.h"
 #include "storage/model/attempt.h"
 #include "storage/model/link_request.h"
 #include "storage/model/pull.h"

@@ -5,8 +5,8 @@
 #ifndef POSTOFFICE_CLI_FORWARD_SERVICE_H
 #define POSTOFFICE_CLI_FORWARD_SERVICE_H
 
-#include "src/targets/http_call.h"
-#include "src/targets/publisher_connections.h"
+#include "src/targets/client/http_call.h"
+#include "src/targets/client/publisher_connections.h"
 
 struct forward_service {
     const char *url;

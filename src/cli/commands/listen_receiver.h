@@ -9,7 +9,7 @@
 
 #include "base/codec.h"
 #include "http/wire/head.h"
-#include "src/targets/signature.h"
+#include "src/targets/request/signature.h"
 
 enum { RECEIVER_REMEMBERED = 65536 }; /* Older requests are forgotten. */
 

@@ -1,0 +1,188 @@
+/* http_exchange.h - one HTTP request and its response.
+ *
+ * libcurl opens the connections. A usual request, which is a POST over HTTP/1.1, is then written
+ * and read here (connection.h), at a third of libcurl's CPU time. Everything else is libcurl's:
+ * proxies, HTTP/2, client certificates, unusual URLs.
+ *
+ * An exchange sends its request once. libcurl would repeat a POST by itself when a reused
+ * connection breaks; the exchange fails instead, because the receiver may have got the first one.
+ * Only a request of which nothing was written goes out again.
+ *
+ * HTTP/1.1 is the first choice. Over HTTP/2, libcurl 7.88 loses requests when the server closes the
+ * connection, as nginx does after a thousand requests, and responses that arrive before the whole
+ * request was read. A target that refuses HTTP/1.1 gets the request again over HTTP/2.
+ *
+ * `timeout_ms` bounds the wait for a connection, each stall while the request goes out, and then the
+ * wait for the whole response (progress.h). The response of a GET may take longer while it moves.
+ * A wait for the share of handshakes counts neither for that nor for the attempt's duration.
+ *
+ * Redirects are not followed. Responses are bounded and never decompressed. docs/delivery.md lists
+ * the result of each kind of response and failure.
+ * Thread: the loop. */
+#ifndef POSTOFFICE_TARGETS_HTTP_EXCHANGE_H
+#define POSTOFFICE_TARGETS_HTTP_EXCHANGE_H
+
+#include "base/bounds.h"
+#include "base/codec.h"
+#include "ca_store.h"
+#include "connection.h"
+#include "curl_loop.h"
+#include "handshake_share.h"
+#include "http2_targets.h"
+#include "progress.h"
+#include "src/targets/address/target_proxy.h"
+#include "storage/model/model.h"
+
+struct http_exchange;
+
+enum http_method { HTTP_POST, HTTP_GET, HTTP_DELETE };
+
+enum { TRIED_ADDRESSES = 3 }; /* That an error names. */
+
+/* What all exchanges of a target share. */
+struct http_rules {
+    void *context;
+    struct connections *connections; /* NULL: libcurl does everything. */
+    /* Returns why no connection to this address may be made, or NULL. Without this function all
+     * may: the operator has chosen them. */
+    const char *(*refuses)(void *context, const struct sockaddr *address);
+    /* Replaces that for a customer's URL; NULL: customers have the same rules. */
+    const char *(*refuses_customer)(void *context, const struct sockaddr *address);
+    /* Returns whether the request may still go out. Called immediately before, which may be long
+     * after http_exchange_begin(): a leader that was suspended may have been deposed. */
+    bool (*allows)(void *context, struct http_exchange *exchange);
+    struct ca_store *ca_store;
+    struct http2_targets *http2_targets;
+    const struct target_proxy *proxy; /* NULL: none. May change. */
+};
+
+struct http_exchange {
+    /* The request. All pointers must stay valid until it has ended. */
+    struct curl_slist *headers;
+    struct curl_slist *resolve;    /* For CURLOPT_RESOLVE, or NULL. */
+    struct curl_slist *connect_to; /* For CURLOPT_CONNECT_TO, or NULL. */
+    /* The URL of the rules' proxy, without credentials; NULL: go to the target itself. Connections
+     * to the proxy are not refused, so the target's address must have been judged. */
+    const char *proxy;
+    const char *barred;          /* Why no connection may be made; NULL: judge each. */
+    struct connection_goal goal; /* Where the URL leads. */
+    struct slice body;
+    uint64_t started_us; /* By clock_us(); the wait for a connection counts from here. */
+    uint32_t timeout_ms;
+    bool url_is_customers;
+    bool fresh;                         /* Use a new connection. */
+    bool closes;                        /* Close the connection after the response. */
+    struct handshake_share *handshakes; /* NULL: they are not limited. */
+    /* Sending it twice does no harm, so its connection is kept as long as any. */
+    bool repeats_safely;
+    enum http_method method;
+    struct slice success_statuses; /* Those that mean delivered, besides 2xx. */
+    /* Gets the response's body, whatever its status; NULL: only its beginning is kept, for errors.
+     * Reading ends behind body_bytes_max, or a bound if that is 0. */
+    struct encoder *answer;
+    size_t body_bytes_max;
+
+    /* The result: class, status, duration and response. */
+    struct attempt attempt;
+    /* From Retry-After of a 429 or 503, in wall-clock milliseconds; or 0. */
+    uint64_t hold_until_ms;
+    bool stale;    /* A reused connection broke or stalled before any response, or the target has
+                    * answered 408 on it. */
+    bool not_sent; /* allows() returned false. */
+    bool reused;   /* Its connection had served other requests. */
+    /* After a response: the socket that stays open, which its pool owns; or -1. */
+    int kept_descriptor;
+    struct progress progress; /* Of a request that went out. */
+
+    /* Private. The libcurl handle is reused, and keeps the options that are the same for all
+     * requests. */
+    struct curl_transfer transfer;
+    const struct http_rules *rules;
+    enum {
+        BY_CURL,
+        BY_CURL_CONNECTS, /* The request will be carried. */
+        CARRIED,
+        POSTPONED, /* It waits for the share of handshakes. */
+        FAILED,    /* Before it began: the attempt is filled in. */
+    } way;
+    struct tls_handshake handshake;
+    uint64_t postponed_us; /* Since when, by clock_us(). */
+    struct carried carried;
+    struct encoder head; /* Of the carried request. */
+    CURLU *parsed;       /* The URL for libcurl; NULL: not set yet. */
+    CURLSH *names;       /* The cache that libcurl keeps `resolve` in. */
+    char url[BOUND_TARGET + 1];
+    bool is_plain;               /* The URL can be carried. */
+    struct slice path;           /* In url, if it is plain. */
+    enum http_method method_set; /* Of the libcurl handle. */
+    bool in_loop;
+    bool proxy_set;       /* Of the libcurl handle. */
+    bool certificate_set; /* Likewise. */
+    bool http2;           /* The target refuses HTTP/1.1. */
+    bool had_tls;         /* The libcurl handle may have a TLS session. */
+    bool full_handshake;  /* The target has refused to resume one. */
+    bool began;           /* A connection has taken the request. */
+    bool is_given_up;     /* It was cancelled, or has ended without a whole response. */
+    bool reached;         /* Some address of the target was allowed. */
+    const char *refused;  /* Why an address was refused, or NULL. */
+    struct ip_address tried[TRIED_ADDRESSES]; /* The first ones. */
+    uint32_t tried_count;
+    size_t arrived;   /* Bytes of the body, when the timer last looked, ... */
+    bool has_arrived; /* ... and whether that was the whole request. */
+    size_t response_length;
+    size_t response_seen;
+    size_t headers_seen;
+    char retry_after[64];
+    size_t retry_after_length;
+    char error[CURL_ERROR_SIZE];
+    char response[BOUND_RESPONSE_KEPT];
+};
+
+/* Returns whether stricter rules apply to it than to others, whose kept connections it shares. */
+static inline bool http_exchange_is_confined(const struct http_exchange *exchange)
+{
+    return exchange->url_is_customers && exchange->rules->refuses_customer != NULL;
+}
+/* Returns why its rules forbid this address, or NULL. They must have refuses(). */
+static inline const char *http_exchange_refusal(const struct http_exchange *exchange,
+                                                const struct sockaddr *address)
+{
+    const struct http_rules *rules = exchange->rules;
+    return http_exchange_is_confined(exchange) ? rules->refuses_customer(rules->context, address)
+                                               : rules->refuses(rules->context, address);
+}
+
+/* Initialises a zeroed exchange. The loop and the rules must outlive it. */
+void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,
+                        const struct http_rules *rules);
+/* Sets the URL, which was validated when the publisher was created. Returns false if it is the same
+ * as for the last request. */
+bool http_exchange_set_url(struct http_exchange *exchange, struct slice url);
+/* Sets the certificate that the next requests show to a server which asks for one, and its key,
+ * both as PEM; empty: none. They are copied. A connection that was made with another certificate is
+ * not used. */
+void http_exchange_set_certificate(struct http_exchange *exchange, struct slice certificate,
+                                   struct slice key);
+/* Sends the request over a connection that an earlier one has left, which needs neither `resolve`
+ * nor `connect_to`. Returns false if there is none: call http_exchange_begin(). */
+bool http_exchange_begin_kept(struct http_exchange *exchange);
+/* Sends the request. When it ends, the curl loop calls finished(), which must call
+ * http_exchange_end(). */
+void http_exchange_begin(struct http_exchange *exchange);
+/* Ends a request without sending it: finished() is called in the next turn. Copies the text. */
+void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class, const char *text);
+/* Fills in the result. Returns false if the target refused HTTP/1.1 or a TLS session, or if
+ * the handshake must wait: then the request goes out later, and finished() will be called again. */
+bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
+/* Returns whether the whole request was sent, and has arrived as far as that is known: libcurl does
+ * not tell. */
+bool http_exchange_is_sent(const struct http_exchange *exchange);
+/* Returns whether the response's body was longer than it may be. */
+bool http_exchange_is_long(const struct http_exchange *exchange);
+
+/* Cancels the request if it is in flight. */
+void http_exchange_cancel(struct http_exchange *exchange);
+/* Frees what the exchange owns. It must not be in flight. */
+void http_exchange_close(struct http_exchange *exchange);
+
+#endif

@@ -1,0 +1,49 @@
+/* google_token.h - the token with which requests to Google Cloud are allowed. It is fetched when it
+ * is first needed, and renewed some minutes before it expires, once for all who use it:
+ *
+ *     "metadata"         asks the metadata server of GKE and Compute Engine
+ *     service_account    signs a token with the key of the file
+ *     external_account   exchanges the token of another system
+ *
+ * Files are read anew for each token, so that they may change.
+ * Thread: the loop; files are read on libuv's pool. */
+#ifndef POSTOFFICE_TARGETS_GOOGLE_TOKEN_H
+#define POSTOFFICE_TARGETS_GOOGLE_TOKEN_H
+
+#include "src/targets/client/http_call.h"
+
+#define GOOGLE_METADATA "metadata"
+
+struct google_token;
+
+struct google_token_parts {
+    uv_loop_t *loop;
+    struct curl_loop *calls; /* Its transfers end in http_call_finished(). */
+    struct resolver *resolver;
+    struct ca_store *ca_store;
+    const struct target_proxy *proxy; /* NULL: none. May change. */
+    const char *source;               /* A file, or GOOGLE_METADATA. Borrowed. */
+    /* There is a token now, or a reason why there is none. */
+    void (*changed)(void *context);
+    void *context;
+};
+
+/* Writes the project that a file of credentials names; empty: none. Blocks on the disk. */
+void google_project_read(const char *path, char *ret_project, size_t size);
+
+struct google_token *google_token_new(const struct google_token_parts *parts);
+
+/* Returns the header "authorization: Bearer ...", valid until the loop turns. NULL: there is none
+ * yet; google_token_problem() has the reason, or NULL if it is on its way and changed() will be
+ * called. */
+const char *google_token_header(struct google_token *token);
+const char *google_token_problem(const struct google_token *token);
+/* Google has refused this header. Returns whether another request is worthwhile:
+ * token_cache_refused(). */
+bool google_token_refused(struct google_token *token, const char *header);
+
+/* Calls closed() once nothing is under way any more. NULL is fine for `token`: then closed() is
+ * called at once. */
+void google_token_close(struct google_token *token, void (*closed)(void *context), void *context);
+
+#endif

@@ -1,0 +1,124 @@
+#include "token_answer.h"
+
+#include "base/json_find.h"
+#include "base/json_scan.h"
+#include "token_cache.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+enum { WORDS_MAX = 160 };
+
+/* Reads expires_in, which some servers write as a text. */
+static uint64_t lifetime(struct slice body)
+{
+    uint64_t seconds = 0;
+    struct slice value = json_find(body, "expires_in");
+    for (size_t i = 0; i < value.length && seconds < TOKEN_SECONDS_MAX; i++) {
+        uint8_t byte = value.data[i];
+        if (byte >= '0' && byte <= '9')
+            seconds = seconds * 10 + (uint64_t)(byte - '0');
+        else if (byte != '"')
+            break;
+    }
+    if (seconds == 0)
+        return TOKEN_SECONDS;
+    return seconds < TOKEN_SECONDS_MAX ? seconds : TOKEN_SECONDS_MAX;
+}
+
+/* Returns whether the text can be a part of a header. */
+static bool is_token(struct slice text)
+{
+    for (size_t i = 0; i < text.length; i++)
+        if (text.data[i] <= ' ' || text.data[i] > '~')
+            return false;
+    return text.length > 0;
+}
+
+static int cut(struct slice text, size_t most)
+{
+    return (int)(text.length < most ? text.length : most);
+}
+
+static bool repeats(struct slice text, struct slice secret)
+{
+    return secret.length > 0 && text.length >= secret.length &&
+           memmem(text.data, text.length, secret.data, secret.length) != NULL;
+}
+
+/* Returns whether the body is one short line of text, and neither JSON nor a page. */
+static bool is_plain_line(struct slice body)
+{
+    for (size_t i = 0; i < body.length; i++)
+        if (body.data[i] < ' ' || body.data[i] > '~' || strchr("<{=", body.data[i]) != NULL)
+            return false;
+    return body.length <= WORDS_MAX;
+}
+
+/* Finds the server's words: in the standard's member, or where Google, Okta, Apigee and web
+ * frameworks put them. */
+static struct slice words_of(struct slice body, struct arena *arena)
+{
+    static const char *const names[] = {
+        "error_description", "message", "errorMessage", "error_message", "errorSummary",
+        "faultstring",       "detail",  "title",        "Error"};
+    const struct slice objects[] = {body, json_find(body, "error"), json_find(body, "fault")};
+    for (size_t i = 0; i < sizeof objects / sizeof *objects; i++) {
+        for (size_t j = 0; j < sizeof names / sizeof *names; j++) {
+            struct slice words = json_find_text(objects[i], names[j], arena);
+            if (words.length > 0)
+                return words;
+        }
+    }
+    while (body.length > 0 && body.data[body.length - 1] <= ' ')
+        body.length--;
+    return is_plain_line(body) ? body : slice_of(NULL, 0);
+}
+
+/* The code is in {"error": "invalid_client"}, or in Google's {"error": {"status": ...}}. */
+static void explain(struct token_answer *answer, const struct attempt *attempt, struct slice body,
+                    struct slice secret, struct arena *arena)
+{
+    struct slice code = json_find_text(body, "error", arena);
+    struct slice words = words_of(body, arena);
+    if (code.length == 0)
+        code = json_find_text(json_find(body, "error"), "status", arena);
+    if (repeats(code, secret) || repeats(words, secret))
+        code = words = slice_of(NULL, 0);
+    if (attempt->status == 0)
+        snprintf(answer->why, sizeof answer->why, "%.*s", cut(attempt->response, 200),
+                 (const char *)attempt->response.data);
+    else
+        snprintf(answer->why, sizeof answer->why, "the answer was %u%s%.*s%s%.*s", attempt->status,
+                 code.length > 0 ? " " : "", cut(code, 60),
+                 code.length > 0 ? (const char *)code.data : "", words.length > 0 ? " " : "",
+                 cut(words, WORDS_MAX), words.length > 0 ? (const char *)words.data : "");
+}
+
+/* Servers have many names for a bearer token. These are the ones that are something else. */
+static bool needs_proof(struct slice type)
+{
+    static const char *const types[] = {"dpop", "mac", "pop"};
+    for (size_t i = 0; i < sizeof types / sizeof *types && type.length > 0; i++)
+        if (strcasecmp((const char *)type.data, types[i]) == 0)
+            return true;
+    return false;
+}
+
+void token_answer_read(struct token_answer *answer, const struct attempt *attempt,
+                       struct slice body, const char *member, struct slice secret,
+                       struct arena *arena)
+{
+    struct slice type = json_find_text(body, "token_type", arena);
+    struct slice token = json_find_text(body, member, arena);
+    *answer = (struct token_answer){.seconds = lifetime(body)};
+    if (attempt->class != ATTEMPT_OK)
+        explain(answer, attempt, body, secret, arena);
+    else if (needs_proof(type))
+        snprintf(answer->why, sizeof answer->why, "the token is of type %s, not Bearer",
+                 (const char *)type.data);
+    else if (!is_token(token))
+        snprintf(answer->why, sizeof answer->why, "the answer holds no usable token");
+    else
+        answer->token = token;
+}

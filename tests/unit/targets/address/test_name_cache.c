@@ -1,0 +1,171 @@
+/* Expiry of names, and the bound on their number. */
+#include "src/targets/address/name_cache.h"
+
+#include <arpa/inet.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static const struct name_addresses none = {.count = 0};
+
+static struct name_addresses one(const char *text)
+{
+    struct name_addresses addresses = {.count = 1};
+    addresses.at[0].v4.sin_family = AF_INET;
+    assert_int_equal(inet_pton(AF_INET, text, &addresses.at[0].v4.sin_addr), 1);
+    return addresses;
+}
+
+static void test_fresh_for_the_ttl(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "a.test");
+    struct name_addresses address = one("192.0.2.1");
+    assert_false(name_is_fresh(name, 100));
+    name_answered(name, &address, 5000, 100);
+    assert_true(name_is_fresh(name, 5099));
+    assert_false(name_is_fresh(name, 5100));
+    assert_ptr_equal(name_cache_get(&cache, "A.TEST"), name);
+
+    name_answered(name, &address, 0, 6000);
+    assert_true(name_is_fresh(name, 6000 + NAME_FRESH_MS_MIN - 1));
+    name_answered(name, &address, 86400000, 6000);
+    assert_false(name_is_fresh(name, 6000 + NAME_FRESH_MS_MAX));
+    name_cache_close(&cache);
+}
+
+static void test_stale_while_no_server_answers(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "a.test");
+    struct name_addresses address = one("192.0.2.1");
+    name_unanswered(name, 50);
+    assert_false(name_is_fresh(name, 50));
+    name_answered(name, &address, 5000, 100);
+    uint64_t now_ms = 5100;
+    for (; now_ms < 100 + NAME_STALE_MS; now_ms += NAME_RETRY_MS) {
+        assert_false(name_is_fresh(name, now_ms));
+        name_unanswered(name, now_ms);
+        assert_true(name_is_fresh(name, now_ms));
+        assert_true(name_is_fresh(name, now_ms + NAME_RETRY_MS - 1));
+    }
+    name_unanswered(name, now_ms);
+    assert_int_equal(name->addresses.count, 0);
+    name_cache_close(&cache);
+}
+
+static void test_moves_are_counted(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "a.test");
+    struct name_addresses first = one("192.0.2.1");
+    struct name_addresses both = one("192.0.2.2");
+    struct name_addresses second = both;
+    both.at[both.count++] = first.at[0];
+    name_answered(name, &first, 5000, 100);
+    name_answered(name, &both, 5000, 6000);
+    name_answered(name, &second, 5000, 12000);
+    assert_int_equal(name->addresses.moves, 0);
+    name_answered(name, &first, 5000, 18000);
+    assert_int_equal(name->addresses.moves, 1);
+    name_unanswered(name, 24000);
+    assert_int_equal(name->addresses.moves, 1);
+    name_cache_close(&cache);
+}
+
+static void test_a_removed_name_has_no_addresses(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "a.test");
+    struct name_addresses address = one("192.0.2.1");
+    name_answered(name, &address, 5000, 100);
+    name_answered(name, &none, 0, 200);
+    assert_false(name_is_fresh(name, 201));
+    name_unanswered(name, 202);
+    assert_false(name_is_fresh(name, 203));
+    name_cache_close(&cache);
+}
+
+static void test_drops_the_least_recently_used(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    struct name_addresses address = one("192.0.2.1");
+    char host[32];
+    name_cache_init(&cache, 3);
+    struct name *busy = name_cache_get(&cache, "busy.test");
+    busy->lookup = busy;
+    name_answered(name_cache_get(&cache, "kept.test"), &address, 5000, 100);
+    for (int i = 0; i < 100; i++) {
+        snprintf(host, sizeof host, "n%d.test", i);
+        assert_non_null(name_cache_get(&cache, host));
+        assert_true(name_is_fresh(name_cache_get(&cache, "kept.test"), 101));
+        assert_int_equal(cache.count, 3);
+    }
+    assert_ptr_equal(name_cache_get(&cache, "busy.test"), busy);
+    name_cache_get(&cache, "kept.test")->lookup = busy;
+    name_cache_get(&cache, "n99.test")->lookup = busy;
+    assert_null(name_cache_get(&cache, "one.more.test"));
+    name_cache_close(&cache);
+}
+
+static void test_invalid_names(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    char host[NAME_SIZE + 1];
+    name_cache_init(&cache, 3);
+    memset(host, 'a', sizeof host);
+    host[NAME_SIZE] = '\0';
+    assert_null(name_cache_get(&cache, host));
+    assert_null(name_cache_get(&cache, ""));
+    host[NAME_SIZE - 1] = '\0';
+    assert_non_null(name_cache_get(&cache, host));
+    name_cache_close(&cache);
+}
+
+static void test_names_without_addresses(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "a.test");
+    struct name_addresses address = one("192.0.2.1");
+    assert_false(name_is_unknown(name, 100));
+    name_unanswered(name, 100);
+    assert_true(name_is_unknown(name, 100 + NAME_UNKNOWN_MS - 1));
+    assert_false(name_is_unknown(name, 100 + NAME_UNKNOWN_MS));
+    name_answered(name, &address, 5000, 200);
+    assert_false(name_is_unknown(name, 201));
+    name_unanswered(name, 6000); /* Its old addresses still count. */
+    assert_false(name_is_unknown(name, 6001));
+    name_answered(name, &none, 0, 7000);
+    assert_true(name_is_unknown(name, 7001));
+    name_cache_close(&cache);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_fresh_for_the_ttl),
+        cmocka_unit_test(test_stale_while_no_server_answers),
+        cmocka_unit_test(test_moves_are_counted),
+        cmocka_unit_test(test_a_removed_name_has_no_addresses),
+        cmocka_unit_test(test_drops_the_least_recently_used),
+        cmocka_unit_test(test_invalid_names),
+        cmocka_unit_test(test_names_without_addresses),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

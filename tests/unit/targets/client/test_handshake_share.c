@@ -1,0 +1,205 @@
+/* How much time handshakes get, and what becomes of a request that waits for it. */
+#include "src/targets/client/handshake_share.h"
+
+#include "base/clock.h"
+#include "src/targets/client/http_call.h"
+#include "tests/random.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+/* ---- In simulated time ---- */
+
+enum { SEEDS = 40, PUBLISHERS_MAX = 8, WINDOW_MAX = 256, RUN_US = 60 * 1000 * 1000 };
+
+/* It has a backlog, and needs a handshake for each message. */
+struct sender {
+    struct handshake_share share;
+    struct tls_handshake handshakes[WINDOW_MAX];
+    uint64_t ends_us[WINDOW_MAX];
+    uint32_t window;
+    uint32_t begun;
+    uint32_t ended;
+    uint32_t cost_us;
+    uint32_t round_trip_us;
+    uint64_t used_us;
+};
+
+static void try_to_begin(struct sender *sender, struct tls_handshake *handshake, uint64_t now_us)
+{
+    if (!handshake_share_begin(&sender->share, handshake, now_us))
+        return;
+    uint32_t index = sender->begun++ % sender->window;
+    assert_ptr_equal(handshake, &sender->handshakes[index]); /* None overtakes another. */
+    sender->ends_us[index] = now_us + sender->round_trip_us;
+}
+
+static void step(struct sender *sender, uint64_t now_us)
+{
+    struct tls_handshake *next;
+    uint64_t at_us;
+    while (sender->ended < sender->begun &&
+           sender->ends_us[sender->ended % sender->window] <= now_us) {
+        next = &sender->handshakes[sender->ended++ % sender->window];
+        sender->used_us += sender->cost_us;
+        handshake_share_end(&sender->share, next, sender->cost_us, now_us);
+        try_to_begin(sender, next, now_us);
+    }
+    uint32_t begun = sender->begun;
+    while ((next = handshake_share_next(&sender->share, &at_us)) != NULL && at_us <= now_us) {
+        try_to_begin(sender, next, now_us);
+        assert_int_equal(next->state, TLS_HANDSHAKE_RUNNING);
+    }
+    /* Once their cost is known, costly ones do not come in crowds. */
+    if (sender->ended > 0 && sender->cost_us >= HANDSHAKE_ESTIMATE_US_MIN)
+        assert_true(sender->begun - begun <= 1);
+}
+
+static void run_seed(uint64_t random)
+{
+    static struct sender senders[PUBLISHERS_MAX];
+    uint32_t waiting_shares = 0;
+    uint32_t count = 1 + random_below(&random, PUBLISHERS_MAX);
+    for (struct sender *sender = senders; sender < senders + count; sender++) {
+        *sender = (struct sender){.window = WINDOW_MAX >> random_below(&random, 2)};
+        sender->cost_us = 300 + (random_below(&random, 16000) >> random_below(&random, 6));
+        sender->round_trip_us = 1 + random_below(&random, 100 * 1000);
+        handshake_share_init(&sender->share, &waiting_shares);
+        for (uint32_t i = 0; i < sender->window; i++)
+            try_to_begin(sender, &sender->handshakes[i], RUN_US); /* After a long rest. */
+        assert_in_range(sender->begun, 16, 32);
+    }
+    for (uint64_t now_us = RUN_US; now_us < 2 * RUN_US; now_us += 1000)
+        for (uint32_t i = 0; i < count; i++)
+            step(&senders[i], now_us);
+    uint64_t due_us = count == 1 ? RUN_US / 4 : RUN_US / 2 / count;
+    for (struct sender *sender = senders; sender < senders + count; sender++) {
+        assert_in_range(sender->used_us, due_us * 97 / 100, due_us * 103 / 100);
+        for (uint32_t i = 0; i < sender->window; i++)
+            handshake_share_end(&sender->share, &sender->handshakes[i], 0, 2 * RUN_US);
+    }
+    assert_int_equal(waiting_shares, 0);
+}
+
+static void test_one_publisher_gets_a_quarter_and_many_divide_a_half(void **state)
+{
+    (void)state;
+    for (uint64_t seed = random_seed(1), i = 0; i < SEEDS; i++)
+        run_seed(seed + i);
+}
+
+static void test_a_pause_of_the_process_costs_a_second_at_most(void **state)
+{
+    (void)state;
+    struct handshake_share share;
+    struct tls_handshake handshake = {0};
+    uint32_t waiting_shares = 0;
+    handshake_share_init(&share, &waiting_shares);
+    assert_true(handshake_share_begin(&share, &handshake, 0));
+    handshake_share_end(&share, &handshake, RUN_US, RUN_US);
+    assert_false(handshake_share_begin(&share, &handshake, RUN_US));
+    assert_true(handshake_share_begin(&share, &handshake, RUN_US + 1000 * 1000));
+}
+
+/* ---- Real requests ---- */
+
+enum { CALLS = 3, TIMEOUT_MS = 2000 };
+
+static unsigned calls_done;
+
+static void on_done(struct http_call *call)
+{
+    (void)call;
+    calls_done++;
+}
+
+static void on_closed(void *context)
+{
+    (void)context;
+}
+
+/* Returns a socket that refuses connections. */
+static int open_refusing(uint16_t *ret_port)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_true(descriptor >= 0);
+    assert_int_equal(bind(descriptor, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(getsockname(descriptor, (struct sockaddr *)&address, &length), 0);
+    *ret_port = ntohs(address.sin_port);
+    return descriptor;
+}
+
+static void run_for(uv_loop_t *loop, unsigned ms)
+{
+    for (unsigned i = 0; i <= ms / 10; i++) {
+        uv_run(loop, UV_RUN_NOWAIT);
+        usleep(10 * 1000);
+    }
+}
+
+static void test_a_request_that_waits_does_not_time_out(void **state)
+{
+    static struct http_call calls[CALLS];
+    static struct http2_targets http2_targets;
+    (void)state;
+    uv_loop_t loop;
+    struct socket_share sockets;
+    struct handshake_share share;
+    uint32_t waiting_shares = 0;
+    uint16_t port;
+    char url[64];
+    int refusing = open_refusing(&port);
+    snprintf(url, sizeof url, "https://127.0.0.1:%u/", port);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    socket_share_init(&sockets, 16);
+    const struct http_rules rules = {.ca_store = ca_store_new(NULL),
+                                     .http2_targets = &http2_targets};
+    assert_non_null(ca_store_authorities(rules.ca_store));
+    struct curl_loop *curl = curl_loop_new(&loop, 16, &sockets, http_call_finished);
+    handshake_share_init(&share, &waiting_shares);
+    share.balance_us = INT64_MIN / 16;
+    uint64_t began_ms = clock_ms();
+    for (struct http_call *call = calls; call < calls + CALLS; call++) {
+        http_call_open(call, curl, &rules, NULL, on_done);
+        call->exchange.handshakes = &share;
+        call->exchange.started_us = clock_us();
+        call->exchange.timeout_ms = TIMEOUT_MS;
+        http_call_begin(call, slice_text(url));
+        run_for(&loop, 20);
+    }
+    run_for(&loop, TIMEOUT_MS);
+    assert_int_equal(calls_done, 0);
+    assert_int_equal(sockets.count, 0);
+
+    share.balance_us = 0;
+    http_exchange_cancel(&calls[0].exchange); /* The next one takes its place. */
+    while (calls_done < CALLS - 1)
+        run_for(&loop, 0);
+    for (int i = 1; i < CALLS; i++) {
+        assert_int_equal(calls[i].exchange.tried_count, 1);
+        assert_true(calls[i].exchange.attempt.duration_ms + TIMEOUT_MS <= clock_ms() - began_ms);
+    }
+    for (int i = 0; i < CALLS; i++)
+        http_call_close(&calls[i]);
+    curl_loop_close(curl, on_closed, NULL);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    ca_store_free(rules.ca_store);
+    close(refusing);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_one_publisher_gets_a_quarter_and_many_divide_a_half),
+        cmocka_unit_test(test_a_pause_of_the_process_costs_a_second_at_most),
+        cmocka_unit_test(test_a_request_that_waits_does_not_time_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
