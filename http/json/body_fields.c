@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "base/similar.h"
 #include "base/utf8.h"
-#include "http/json/timestamp.h"
+#include "base/timestamp.h"
 #include "storage/model/filter.h"
 #include "storage/model/model.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/json_scan.h"
 #include "http/json/problem.h"
-#include "http/json/timestamp.h"
+#include "base/timestamp.h"
 
 enum { BODY_FIELDS_MAX = 40 };
 

@@ -1,6 +1,6 @@
 /* Writes why a message waits at one publisher: the facts from the store, what the leader's delivery
  * adds, and one sentence. */
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 #include "http/json/shapes.h"
 #include "storage/model/options.h"
 

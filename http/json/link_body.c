@@ -1,6 +1,6 @@
 #include "http/json/link_body.h"
 
-#include "http/json/trace_parent.h"
+#include "http/wire/trace_parent.h"
 #include "http/wire/gzip.h"
 
 #include "base/utf8.h"

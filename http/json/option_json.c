@@ -5,8 +5,8 @@
 #include "base/client_certificate.h"
 #include "base/clock.h"
 #include "base/json_pointer.h"
-#include "http/json/publisher_secrets.h"
-#include "http/json/target.h"
+#include "http/rules/publisher_secrets.h"
+#include "http/rules/target.h"
 #include "http/wire/head.h"
 
 #include <ctype.h>

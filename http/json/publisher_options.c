@@ -1,8 +1,9 @@
 #include "http/json/publisher_options.h"
 
 #include "base/client_certificate.h"
-#include "http/json/publisher_secrets.h"
+#include "http/rules/publisher_secrets.h"
 #include "storage/model/pull.h"
+#include "storage/model/target_mask.h"
 
 /* Returns the first option that is only for publishers of type http. */
 static const char *http_option(const struct publisher_options *options)
@@ -139,6 +140,18 @@ const char *publisher_options_gap(const struct publisher_options *options, const
             return owner->name;
     }
     return NULL;
+}
+
+void publisher_options_tell_mask(const struct publisher_options *options, struct problem *problem)
+{
+    if (target_path_is_masked(options->target))
+        problem_field(problem, "target", secret_only_mask);
+    if (publisher_headers_have_mask(options->headers))
+        problem_field(problem, "headers", secret_only_mask);
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if ((option->traits & OPTION_SENT) != 0 && option->type == OPTION_TEXT &&
+            slice_is(*(const struct slice *)option_member(option, options), SECRET_MASK))
+            problem_field(problem, option->name, secret_only_mask);
 }
 
 void publisher_options_tell_gap(const struct publisher_options *options, struct problem *problem)

@@ -1,5 +1,5 @@
 /* Writes a publisher as JSON. */
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 #include "http/json/publisher_options.h"
 #include "http/json/shapes.h"
 
@@ -126,6 +126,23 @@ static void write_counts(struct json_writer *json, const struct publisher_counts
         json_write_null(json);
     else
         attempt_write_error(json, &counts->last_error, counts->last_error_ms);
+}
+
+void diagnosis_write(struct json_writer *json, const struct diagnosis *diagnosis)
+{
+    json_write_name(json, "diagnosis");
+    if (diagnosis->cause == CAUSE_NONE) {
+        json_write_null(json);
+        return;
+    }
+    json_write_begin(json, '{');
+    json_member_string(json, "cause", cause_text(diagnosis->cause));
+    json_member_string(json, "text", diagnosis->text);
+    json_member_text_or_null(json, "detail", diagnosis->detail);
+    json_member_string(json, "advice", diagnosis->advice);
+    json_member_string(json, "command", diagnosis->command);
+    json_member_time(json, "done_at", diagnosis->done_ms);
+    json_write_end(json, '}');
 }
 
 void rate_write(struct json_writer *json, const char *name, double rate)

@@ -7,7 +7,7 @@
 
 #include "base/memory.h"
 #include "http/json/problem.h"
-#include "http/json/timestamp.h"
+#include "base/timestamp.h"
 
 /* No search needs more parameters. A request with more is refused. */
 enum { QUERY_PARAMETERS_MAX = 32 };

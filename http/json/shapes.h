@@ -6,9 +6,12 @@
 #include "base/json_write.h"
 #include "http/json/attempt_write.h"
 #include "http/json/backend.h"
+#include "http/rules/diagnosis.h"
 
 /* Writes a member with two decimals (publisher_write.c). */
 void rate_write(struct json_writer *json, const char *name, double rate);
+/* Writes the member `diagnosis`, which is null with CAUSE_NONE. */
+void diagnosis_write(struct json_writer *json, const struct diagnosis *diagnosis);
 /* Writes the members of a publisher; with `clear`, also its secret. */
 void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                      bool clear);

@@ -1,8 +1,8 @@
 #include "http/json/topic_options.h"
 
 #include "base/bounds.h"
-#include "http/json/publisher_secrets.h"
-#include "http/json/target.h"
+#include "http/rules/publisher_secrets.h"
+#include "http/rules/target.h"
 #include "http/rules/inbox_scheme.h"
 
 #include <openssl/sha.h>

@@ -4,7 +4,7 @@
 #include "http/routes/metrics_publishers.h"
 
 #include "base/client_certificate.h"
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 #include "http/routes/resources.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* Serves the routes that publish. A payload's bytes are stored as they were sent. */
-#include "http/json/trace_parent.h"
+#include "http/wire/trace_parent.h"
 #include "http/routes/idempotency_key.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"

@@ -1,5 +1,5 @@
 #include "http/json/publisher_options.h"
-#include "http/json/publisher_secrets.h"
+#include "http/rules/publisher_secrets.h"
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
@@ -104,7 +104,7 @@ void publisher_create(struct request *request)
     struct backend_publisher_create create;
     request_body_publisher(request->body, &request->arena, &problem, &create);
     publisher_options_tell_gap(&create.options, &problem);
-    publisher_secrets_tell_mask(&create.options, &problem);
+    publisher_options_tell_mask(&create.options, &problem);
     identity_check_topic(request, create.topic, &problem);
     identity_check_type(request, create.options.type, &problem);
     add_faults(request, &create.options, &problem);

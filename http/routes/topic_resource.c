@@ -1,5 +1,5 @@
-#include "http/json/publisher_secrets.h"
-#include "http/json/target.h"
+#include "http/rules/publisher_secrets.h"
+#include "http/rules/target.h"
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"

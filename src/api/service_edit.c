@@ -18,7 +18,7 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "http/json/publisher_options.h"
-#include "http/json/publisher_secrets.h"
+#include "http/rules/publisher_secrets.h"
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "src/targets/link_target.h"

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 #include "storage/apply/restore.h"
 
 #include <stdlib.h>

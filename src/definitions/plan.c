@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "base/json_write.h"
 #include "base/memory.h"
-#include "http/json/publisher_secrets.h"
+#include "http/rules/publisher_secrets.h"
 #include "storage/apply/restore.h"
 
 #include <stdlib.h>

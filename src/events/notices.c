@@ -4,7 +4,7 @@
 #include "base/json_write.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,7 +7,7 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "base/table.h"
-#include "http/json/target.h"
+#include "http/rules/target.h"
 #include "src/targets/client/http_call.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"

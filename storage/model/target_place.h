@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 /* Returns the same text for exactly those URLs that lead to the same place. The URL must come from
- * target_read() (http/json/target.h). */
+ * target_read() (http/rules/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);
 
 /* Removes one byte from the text, which must not be empty. *ret_escaped says that it was written as

@@ -6,8 +6,9 @@
 #ifndef POSTOFFICE_HTTP_DIAGNOSIS_H
 #define POSTOFFICE_HTTP_DIAGNOSIS_H
 
-#include "base/json_write.h"
-#include "http/json/backend.h"
+#include "base/codec.h"
+#include "http/rules/activity.h"
+#include "storage/model/results.h"
 
 /* Messages that have waited for less than this are merely on their way. */
 enum { DIAGNOSIS_LATE_MS = 5000 };
@@ -55,9 +56,6 @@ struct diagnosis diagnose(const struct publisher_view *view,
 
 /* Returns whether the cause makes messages wait. */
 bool diagnosis_holds(const struct diagnosis *diagnosis);
-
-/* Writes the member `diagnosis`, which is null with CAUSE_NONE. */
-void diagnosis_write(struct json_writer *json, const struct diagnosis *diagnosis);
 
 /* Appends "throttled to about 10 a second". */
 void pace_describe(struct encoder *out, double per_second);

@@ -1,5 +1,5 @@
 /* Which cause a publisher's state gives, and in which words. */
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 
 #include "storage/model/options.h"
 

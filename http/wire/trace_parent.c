@@ -1,4 +1,4 @@
-#include "http/json/trace_parent.h"
+#include "http/wire/trace_parent.h"
 
 #include "base/hex.h"
 

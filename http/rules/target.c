@@ -1,4 +1,4 @@
-#include "http/json/target.h"
+#include "http/rules/target.h"
 
 #include "base/bounds.h"
 #include "base/codec.h"

@@ -1,6 +1,6 @@
 /* traceparent as W3C Trace Context has it: what is sound goes on, what is not is as if it had not
  * come. */
-#include "http/json/trace_parent.h"
+#include "http/wire/trace_parent.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
-#include "http/json/publisher_secrets.h"
+#include "http/rules/publisher_secrets.h"
 
 #include "base/endpoint.h"
-#include "http/json/publisher_options.h"
+#include "storage/model/options.h"
 #include "storage/model/target_mask.h"
 
 #include <strings.h>
@@ -30,7 +30,7 @@ static struct slice list_keep(struct encoder *list, struct arena *arena)
     return kept;
 }
 
-static bool has_mask(struct slice headers)
+bool publisher_headers_have_mask(struct slice headers)
 {
     struct slice name, value;
     while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0)
@@ -56,23 +56,9 @@ static bool unmask(struct slice *headers, struct slice stored, struct arena *are
     return known;
 }
 
-/* ---- New publishers ---- */
-
 const char secret_only_mask[] =
     "has " SECRET_MASK
     ", which answers show in place of a secret, but no such value is stored: give the value itself";
-
-void publisher_secrets_tell_mask(const struct publisher_options *options, struct problem *problem)
-{
-    if (target_path_is_masked(options->target))
-        problem_field(problem, "target", secret_only_mask);
-    if (has_mask(options->headers))
-        problem_field(problem, "headers", secret_only_mask);
-    OPTIONS_FOREACH (option, publisher_option_table)
-        if ((option->traits & OPTION_SENT) != 0 && option->type == OPTION_TEXT &&
-            slice_is(*(const struct slice *)option_member(option, options), SECRET_MASK))
-            problem_field(problem, option->name, secret_only_mask);
-}
 
 /* ---- Changes ---- */
 
@@ -98,7 +84,7 @@ static const char *kept_credential(const struct publisher_options *options, uint
     OPTIONS_FOREACH (option, publisher_option_table)
         if ((option->traits & OPTION_SENT) != 0 && is_kept(options, given, option))
             return option->name;
-    if (is_kept(options, given, publisher_option_find("headers")) || has_mask(options->headers))
+    if (is_kept(options, given, publisher_option_find("headers")) || publisher_headers_have_mask(options->headers))
         return "headers";
     return NULL;
 }

@@ -1,7 +1,7 @@
 /* strptime() and timegm() are lenient: they accept missing digits and February 30. So a time counts
  * only if it is written back as the same text. A leap second (23:59:60 in UTC) means the second
  * after it. */
-#include "http/json/timestamp.h"
+#include "base/timestamp.h"
 
 #include "base/slice_parse.h"
 

@@ -1,6 +1,6 @@
 /* URLs as people paste them, and which of them lead to the same place. */
 #include "base/bounds.h"
-#include "http/json/target.h"
+#include "http/rules/target.h"
 #include "storage/model/target_place.h"
 
 #include <setjmp.h>

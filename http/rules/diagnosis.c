@@ -1,8 +1,10 @@
-#include "http/json/diagnosis.h"
+#include "http/rules/diagnosis.h"
 
+#include "base/json_write.h"
 #include "base/slice_parse.h"
 #include "storage/model/attempt.h"
 #include "storage/model/options.h"
+#include "storage/model/pull.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -440,21 +442,4 @@ struct diagnosis diagnose(const struct publisher_view *view,
         cause == CAUSE_ORDERED || cause == CAUSE_QUEUED)
         diagnosis.done_ms = done_ms(view, activity, now_ms);
     return diagnosis;
-}
-
-void diagnosis_write(struct json_writer *json, const struct diagnosis *diagnosis)
-{
-    json_write_name(json, "diagnosis");
-    if (diagnosis->cause == CAUSE_NONE) {
-        json_write_null(json);
-        return;
-    }
-    json_write_begin(json, '{');
-    json_member_string(json, "cause", cause_text(diagnosis->cause));
-    json_member_string(json, "text", diagnosis->text);
-    json_member_text_or_null(json, "detail", diagnosis->detail);
-    json_member_string(json, "advice", diagnosis->advice);
-    json_member_string(json, "command", diagnosis->command);
-    json_member_time(json, "done_at", diagnosis->done_ms);
-    json_write_end(json, '}');
 }

@@ -1,8 +1,8 @@
 /* timestamp.h - times as clients and people write them: RFC 3339, also without seconds or as a date
  * alone, with a space for the `T`, a decimal comma, an offset without a colon or minutes, or `UTC`. A
  * time without an offset is UTC. Thread: any. */
-#ifndef POSTOFFICE_HTTP_TIMESTAMP_H
-#define POSTOFFICE_HTTP_TIMESTAMP_H
+#ifndef POSTOFFICE_BASE_TIMESTAMP_H
+#define POSTOFFICE_BASE_TIMESTAMP_H
 
 #include "base/slice.h"
 

@@ -7,7 +7,6 @@
 #define POSTOFFICE_HTTP_PUBLISHER_SECRETS_H
 
 #include "base/memory.h"
-#include "http/json/problem.h"
 #include "storage/model/model.h"
 
 /* The error for a mask that stands for nothing. */
@@ -15,9 +14,7 @@ extern const char secret_only_mask[];
 
 /* Finds a header by its name, in any case. `ret_value` may be NULL. */
 bool publisher_header_find(struct slice headers, struct slice name, struct slice *ret_value);
-
-/* Reports a new publisher's credential that is only the mask, copied from an answer. */
-void publisher_secrets_tell_mask(const struct publisher_options *options, struct problem *problem);
+bool publisher_headers_have_mask(struct slice headers);
 
 /* Replaces the masks in the target and the headers of `options` by the stored values, and checks that no stored
  * credential goes to another server. `options` is the result of a change, `given` what its request
