@@ -83,6 +83,10 @@ const char *publisher_options_conflict(const struct publisher_options *options,
                                        const char **ret_text)
 {
     bool certificate = options->client_certificate.length > 0;
+    if (options->type != PUBLISHER_HTTP && options->method != HTTP_POST) {
+        *ret_text = "is for publishers of type http: Pub/Sub and another Postoffice take only POST";
+        return "method";
+    }
     if (options->type == PUBLISHER_PUBSUB) {
         bool has_statuses = options->success_statuses.length + options->dead_statuses.length > 0;
         *ret_text = has_statuses

@@ -84,7 +84,8 @@ static const char *kept_credential(const struct publisher_options *options, uint
     OPTIONS_FOREACH (option, publisher_option_table)
         if ((option->traits & OPTION_SENT) != 0 && is_kept(options, given, option))
             return option->name;
-    if (is_kept(options, given, publisher_option_find("headers")) || publisher_headers_have_mask(options->headers))
+    if (is_kept(options, given, publisher_option_find("headers")) ||
+        publisher_headers_have_mask(options->headers))
         return "headers";
     return NULL;
 }
@@ -113,7 +114,8 @@ const char *publisher_secrets_moved(const struct publisher_options *options,
     struct publisher_options masked = *options;
     if (option_is_in(given, publisher_option_find("headers")))
         masked.headers = given_headers;
-    bool same_target = slice_equal(options->target, stored->target);
+    bool same_target =
+        slice_equal(options->target, stored->target) && options->method == stored->method;
     bool same_server = slice_equal(options->oauth_token_url, stored->oauth_token_url);
     bool same_grant = same_server &&
                       slice_equal(options->oauth_client_id, stored->oauth_client_id) &&

@@ -18,9 +18,9 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "http/json/publisher_options.h"
-#include "http/rules/publisher_secrets.h"
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
+#include "http/rules/publisher_secrets.h"
 #include "src/targets/link_target.h"
 #include "src/targets/request/signature.h"
 #include "storage/model/feature_level.h"
@@ -320,7 +320,7 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
         field = publisher_secrets_moved(options, &publisher->options, edit->publisher.given,
                                         edit->publisher.options.headers);
         detail = "must be given again, or removed with null: this token "
-                 "cannot use the stored value for another URL or OAuth grant";
+                 "cannot use the stored value for another URL, method or OAuth grant";
     }
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);

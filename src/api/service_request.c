@@ -29,7 +29,7 @@ static void write_request(struct json_writer *json, const struct outgoing *outgo
     struct arena arena = {0};
     outgoing_masked_headers(outgoing, options->target, SIZE_MAX, &headers);
     json_write_begin(json, '{');
-    json_member_string(json, "method", "POST");
+    json_member_string(json, "method", http_method_text(options->method));
     json_member_text(json, "url", publisher_target_shown(options, &arena));
     headers_write(json, encoder_slice(&headers), true);
     write_body(json, outgoing);

@@ -232,6 +232,7 @@ static void write_request(struct json_writer *json, const struct request *reques
     json_member_string(json, "receipt", text);
     json_member_u64(json, "publisher", request->send.publisher_id);
     json_member_u64(json, "seconds_timeout", request->options.timeout_seconds);
+    json_member_string(json, "method", http_method_text(request->options.method));
     json_member_text(json, "path", pull_path(request->options.target));
     write_headers(json, outgoing);
     if (outgoing->is_binary || outgoing->is_link) {

@@ -10,6 +10,12 @@
 
 /* The switches have no default, so that the compiler reports a missing value. Decoders reject
  * unknown numbers. */
+const char *http_method_text(enum http_method method)
+{
+    static const char *const texts[] = {"POST", "PUT", "PATCH", "GET", "DELETE"};
+    return texts[method];
+}
+
 const char *attempt_class_text(enum attempt_class class)
 {
     switch (class) {

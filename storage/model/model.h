@@ -114,6 +114,14 @@ enum body_format {
     BODY_ORIGINAL = 4,
 };
 
+/* Publishers can have the first three. */
+enum http_method { HTTP_POST, HTTP_PUT, HTTP_PATCH, HTTP_GET, HTTP_DELETE };
+const char *http_method_text(enum http_method method);
+static inline bool http_method_has_body(enum http_method method)
+{
+    return method <= HTTP_PATCH;
+}
+
 /* How a client tells the token server who it is (RFC 6749, section 2.3.1). */
 enum oauth_auth_method {
     CLIENT_SECRET_BASIC, /* In the header `authorization`. */
@@ -147,6 +155,7 @@ struct publisher_options {
     enum ordering ordering;
     enum poison on_poison;
     enum body_format body_format;
+    enum http_method method;
     struct slice filter;  /* Canonical JSON: filter.h. */
     struct slice headers; /* Name and value in turn: text_list_next(). */
     struct slice secret;  /* As the user sees it. */

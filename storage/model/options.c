@@ -38,7 +38,7 @@ static_assert(sizeof topic_rows <= 64 * sizeof *topic_rows &&
               "each option has a bit");
 static_assert(ORDERING_STRICT == 2 && POISON_BLOCK == 1 && AT_MOST_ONCE == 1 &&
                   BODY_ORIGINAL == 4 && CLIENT_SECRET_POST == 1 && WHEN_FULL_DROP_OLDEST == 2 &&
-                  INBOX_HMAC == 7 && HMAC_SHA512 == 2 && HMAC_BASE64 == 1,
+                  INBOX_HMAC == 7 && HMAC_SHA512 == 2 && HMAC_BASE64 == 1 && HTTP_PATCH == 2,
               "the words of a choice are in the order of its enum");
 static_assert(sizeof(enum ordering) == sizeof(uint32_t), "enums are accessed as numbers");
 

@@ -249,7 +249,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.owner.end()
         self.answer(reply)
 
-    do_GET = do_DELETE = do_POST
+    do_GET = do_DELETE = do_PUT = do_PATCH = do_POST
 
     def answer(self, reply):
         self.send_response(reply.status)

@@ -251,6 +251,7 @@ def test_a_customer_cannot_move_stored_credentials(admin, authority, name):
     moved = {"target": "https://127.0.0.1:9/other"}
     for stored, change, field in (
         ({"bearer_token": "t"}, moved, "bearer_token"),
+        ({"bearer_token": "t"}, {"method": "PUT"}, "bearer_token"),
         ({"basic_auth": "a:b"}, moved, "basic_auth"),
         ({"headers": {"x-key": "k"}}, moved, "headers"),
         ({"headers": {"x-key": "k"}}, {**moved, "headers": {"x-key": "***"}}, "headers"),

@@ -50,6 +50,7 @@ OPTIONS = {
     "ordering": "key",
     "on_poison": "block",
     "body_format": "envelope",
+    "method": "PATCH",
     "filter": {"attributes": {"kind": ["a", "b"]}, "payload": {"/n": 3}},
     "headers": {"X-One": "1", "x-two": "two words"},
 }

@@ -60,6 +60,15 @@ static bool read_base64(struct forward_job *job, const struct json_value *value)
     return base64_decode(text, bytes, &job->body.length);
 }
 
+/* Takes only those of publishers: the node must not read or delete at the service. */
+static bool read_method(struct forward_job *job, const struct json_value *value)
+{
+    for (job->method = HTTP_POST; http_method_has_body(job->method); job->method++)
+        if (value->kind == KIND_STRING && json_value_is(value, http_method_text(job->method)))
+            return true;
+    return false;
+}
+
 bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_ms)
 {
     struct json_scan scan = json_scan_of(json);
@@ -68,7 +77,7 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     bool good = json_scan_enter(&scan, KIND_OBJECT);
     arena_close(&job->arena);
     job->receipt = job->body = job->head.target = slice_of(NULL, 0);
-    job->head.method = slice_text("POST");
+    job->method = HTTP_POST;
     job->head.field_count = 0;
     job->field_count = job->response.length = 0;
     job->is_late = false;
@@ -77,6 +86,8 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     while (good && json_scan_member(&scan, &name, &value)) {
         if (json_value_is(&name, "receipt"))
             good = read_text(job, &value, &job->receipt);
+        else if (json_value_is(&name, "method"))
+            good = read_method(job, &value);
         else if (json_value_is(&name, "path"))
             good = read_text(job, &value, &job->head.target);
         else if (json_value_is(&name, "body"))
@@ -88,6 +99,7 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
         else if (json_value_is(&name, "seconds_timeout"))
             good = json_value_u64(&value, &seconds);
     }
+    job->head.method = slice_text(http_method_text(job->method));
     job->timeout_ms = seconds * 1000;
     job->began_ms = now_ms;
     return good && job->receipt.length > 0 && seconds > 0 && seconds <= INT32_MAX / 1000;
@@ -166,6 +178,7 @@ static void begin_call(struct forward_job *job, struct slice url)
 {
     struct http_exchange *exchange = &job->call.exchange;
     set_headers(job);
+    exchange->method = job->method;
     exchange->body = job->body.length == 0 ? slice_text("") : job->body;
     exchange->timeout_ms = (uint32_t)job->timeout_ms;
     exchange->started_us = clock_us() - (uint64_t)REPORT_MS * 1000u;

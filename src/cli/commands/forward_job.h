@@ -1,4 +1,4 @@
-/* forward_job.h - one request that `postoffice forward` has fetched: posts it to the local service,
+/* forward_job.h - one request that `postoffice forward` has fetched: sends it to the local service,
  * and makes its result.
  *
  * The node is not trusted with the local network: a request goes only below the given URL, and
@@ -21,6 +21,7 @@ struct forward_job {
     struct head_field *fields;
     size_t field_count;
     size_t capacity;
+    enum http_method method;
     struct slice body;
     uint64_t timeout_ms;
     uint64_t began_ms;

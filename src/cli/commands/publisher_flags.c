@@ -100,6 +100,12 @@ const struct flag publisher_flags[] = {
      .place = PLACE_BODY,
      .help = "the body of a request: payload, payload_with_attributes, cloudevents, envelope, or "
              "original for what an inbox has received (default: payload)"},
+    {.name = "method",
+     .since = 5,
+     .kind = FLAG_CHOICE,
+     .value = "POST|PUT|PATCH",
+     .place = PLACE_BODY,
+     .help = "the HTTP method of a request (default: POST)"},
     {.name = "header",
      .kind = FLAG_PAIR,
      .value = "NAME=VALUE",

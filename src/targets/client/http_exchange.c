@@ -431,9 +431,9 @@ static void set_method(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
     exchange->method_set = exchange->method;
-    curl_easy_setopt(easy, exchange->method == HTTP_POST ? CURLOPT_POST : CURLOPT_HTTPGET, 1L);
-    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST,
-                     exchange->method == HTTP_DELETE ? "DELETE" : NULL);
+    curl_easy_setopt(easy, http_method_has_body(exchange->method) ? CURLOPT_POST : CURLOPT_HTTPGET,
+                     1L);
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, http_method_text(exchange->method));
 }
 
 /* Gives the handle an empty cache of names. libcurl walks its whole cache after each transfer, and
@@ -465,14 +465,14 @@ static void begin_by_curl(struct http_exchange *exchange)
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, exchange->headers);
     curl_easy_setopt(easy, CURLOPT_RESOLVE, exchange->resolve);
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, exchange->connect_to);
-    if (exchange->method == HTTP_POST)
+    if (http_method_has_body(exchange->method))
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)exchange->body.length);
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE,
                      (long)(exchange->closes && exchange->way == BY_CURL));
     curl_easy_setopt(
         easy, CURLOPT_FRESH_CONNECT,
         (long)(exchange->fresh || exchange->barred != NULL || exchange->way == BY_CURL_CONNECTS));
-    if (exchange->method == HTTP_POST)
+    if (http_method_has_body(exchange->method))
         curl_easy_setopt(easy, CURLOPT_POSTFIELDS, exchange->body.data);
     set_timeouts(exchange);
     exchange->in_loop = true;
@@ -503,8 +503,8 @@ static void on_carried(struct carried *carried, CURLcode code)
 static bool can_be_carried(const struct http_exchange *exchange)
 {
     return exchange->rules->connections != NULL && exchange->is_plain &&
-           exchange->method == HTTP_POST && !exchange->http2 && !exchange->certificate_set &&
-           exchange->proxy == NULL && exchange->barred == NULL;
+           http_method_has_body(exchange->method) && !exchange->http2 &&
+           !exchange->certificate_set && exchange->proxy == NULL && exchange->barred == NULL;
 }
 
 static void prepare_carried(struct http_exchange *exchange)
@@ -512,8 +512,9 @@ static void prepare_carried(struct http_exchange *exchange)
     static const struct carried_port port = {.allows = allows_carried, .ended = on_carried};
     struct carried *carried = &exchange->carried;
     exchange->way = CARRIED;
-    request_head_write(&exchange->head, exchange->goal.endpoint, exchange->goal.secure,
-                       exchange->path, exchange->headers, exchange->body.length);
+    request_head_write(&exchange->head, http_method_text(exchange->method), exchange->goal.endpoint,
+                       exchange->goal.secure, exchange->path, exchange->headers,
+                       exchange->body.length);
     carried->port = &port;
     carried->answer_port =
         (struct response_port){.context = exchange, .header = on_header, .body = on_response};

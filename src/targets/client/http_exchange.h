@@ -1,6 +1,6 @@
 /* http_exchange.h - one HTTP request and its response.
  *
- * libcurl opens the connections. A usual request, which is a POST over HTTP/1.1, is then written
+ * libcurl opens the connections. A usual request, which has a body and uses HTTP/1.1, is then written
  * and read here (connection.h), at a third of libcurl's CPU time. Everything else is libcurl's:
  * proxies, HTTP/2, client certificates, unusual URLs.
  *
@@ -34,8 +34,6 @@
 #include "storage/model/model.h"
 
 struct http_exchange;
-
-enum http_method { HTTP_POST, HTTP_GET, HTTP_DELETE };
 
 enum { TRIED_ADDRESSES = 3 }; /* That an error names. */
 

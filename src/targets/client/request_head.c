@@ -85,11 +85,13 @@ static bool has_accept(const struct curl_slist *headers)
     return false;
 }
 
-void request_head_write(struct encoder *to, const struct endpoint *endpoint, bool secure,
-                        struct slice path, const struct curl_slist *headers, size_t body_length)
+void request_head_write(struct encoder *to, const char *method, const struct endpoint *endpoint,
+                        bool secure, struct slice path, const struct curl_slist *headers,
+                        size_t body_length)
 {
     to->length = 0;
-    text(to, "POST ");
+    text(to, method);
+    encoder_u8(to, ' ');
     encoder_bytes(to, path.length > 0 ? path : slice_text("/"));
     text(to, " HTTP/1.1\r\nHost: ");
     text(to, endpoint->host);

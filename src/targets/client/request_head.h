@@ -15,9 +15,10 @@
  * be empty. */
 bool request_head_takes(struct slice url, struct slice *ret_path);
 
-/* Writes the head of a POST. Of `headers`, which have the form that libcurl wants, "name;" has an
+/* Writes the head of a request with a body. Of `headers`, which have the form that libcurl wants, "name;" has an
  * empty value, and "name:" stands for none. */
-void request_head_write(struct encoder *to, const struct endpoint *endpoint, bool secure,
-                        struct slice path, const struct curl_slist *headers, size_t body_length);
+void request_head_write(struct encoder *to, const char *method, const struct endpoint *endpoint,
+                        bool secure, struct slice path, const struct curl_slist *headers,
+                        size_t body_length);
 
 #endif

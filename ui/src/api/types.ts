@@ -1058,7 +1058,7 @@ export interface webhooks {
         put?: never;
         /**
          * A message to the target of a publisher
-         * @description body_format chooses the body; with `original` it is what an inbox has received, of any type and with the sender's headers. The request also has the publisher's own headers, and its basic_auth, bearer_token or OAuth token.
+         * @description The option method may make it a PUT or a PATCH. body_format chooses the body; with `original` it is what an inbox has received, of any type and with the sender's headers. The request also has the publisher's own headers, and its basic_auth, bearer_token or OAuth token.
          */
         post: operations["deliverMessage"];
         delete?: never;
@@ -1385,6 +1385,11 @@ export interface components {
              */
             on_poison?: "dead_letter" | "block" | "" | null;
             /**
+             * @description Only for the type http. Default: POST.
+             * @enum {unknown}
+             */
+            method?: "POST" | "PUT" | "PATCH" | "" | null;
+            /**
              * @description Default: payload.
              * @enum {unknown}
              */
@@ -1468,6 +1473,11 @@ export interface components {
              * @enum {unknown}
              */
             on_poison?: "dead_letter" | "block" | "" | null;
+            /**
+             * @description Only for the type http. Default: POST.
+             * @enum {unknown}
+             */
+            method?: "POST" | "PUT" | "PATCH" | "" | null;
             /**
              * @description Default: payload.
              * @enum {unknown}
@@ -1579,6 +1589,8 @@ export interface components {
             ordering: "none" | "key" | "strict";
             /** @enum {unknown} */
             on_poison: "dead_letter" | "block";
+            /** @enum {unknown} */
+            method: "POST" | "PUT" | "PATCH";
             /** @enum {unknown} */
             body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original";
             filter: components["schemas"]["Filter"] | null;
@@ -1949,13 +1961,15 @@ export interface components {
             /** @description Seconds, as the header Retry-After of a 429 or 503. */
             retry_after?: number;
         };
-        /** @description The POST that a target would get. It has either body or body_base64. */
+        /** @description The request that a target would get. It has either body or body_base64. */
         PulledRequest: {
             /** @description Names the request in its result. */
             receipt: string;
             publisher: number;
             /** @description The time for its result. */
             seconds_timeout: number;
+            /** @enum {unknown} */
+            method: "POST" | "PUT" | "PATCH";
             /** @description The path and query of the target. */
             path: string;
             headers: {
@@ -2081,8 +2095,8 @@ export interface components {
             after: Record<string, never> | null;
         };
         TargetRequest: {
-            /** @constant */
-            method: "POST";
+            /** @enum {unknown} */
+            method: "POST" | "PUT" | "PATCH";
             url: string;
             /** @description Credentials and the values of the publisher's own headers are `***`. The signature is valid for this moment. */
             headers: {

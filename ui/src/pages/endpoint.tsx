@@ -3,7 +3,7 @@ import { Copy } from '../parts/action.tsx'
 import type { Option } from '../parts/form.tsx'
 
 const forCustomers: Record<string, Partial<Option>> = {
-    target: { label: 'URL', hint: 'Each event is sent there by POST.' },
+    target: { label: 'URL', hint: 'Each event is sent there, by POST unless you choose another method.' },
     target_is_secret: { first: false },
     description: { first: false },
     from_now: { label: 'Only new events', hint: 'Otherwise you also get those that are still stored.' },

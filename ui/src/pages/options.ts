@@ -15,7 +15,7 @@ export const publisherOptions: Option[] = [
         label: 'Sends to',
         kind: 'choice',
         choices: [
-            ['http', 'a URL, by HTTP POST'],
+            ['http', 'a URL, by HTTP'],
             ['pubsub', 'Google Cloud Pub/Sub'],
             ['postoffice', 'another Postoffice, once and in order'],
         ],
@@ -172,6 +172,16 @@ export const publisherOptions: Option[] = [
         hint: 'Only matching messages are sent. A value may be {"prefix": "order."} or {"not": …}.',
         kind: 'json',
         usual: '{"attributes": {"kind": ["created", "paid"]}}',
+    },
+    {
+        name: 'method',
+        label: 'Method',
+        kind: 'choice',
+        choices: [
+            ['POST', 'POST'],
+            ['PUT', 'PUT'],
+            ['PATCH', 'PATCH'],
+        ],
     },
     {
         name: 'body_format',

@@ -60,7 +60,7 @@ static void expect(const struct endpoint *endpoint, bool secure, const struct cu
                    const char *head)
 {
     struct encoder made = {0};
-    request_head_write(&made, endpoint, secure, slice_text("/a"), headers, 7);
+    request_head_write(&made, "POST", endpoint, secure, slice_text("/a"), headers, 7);
     assert_string_equal(encoder_text(&made), head);
     encoder_close(&made);
 }
