@@ -43,8 +43,8 @@ static bool take_seconds(struct slice *text, int64_t *ret_seconds, bool *ret_lea
     return strcmp(written, given) == 0;
 }
 
-/* Reads ".123" if it is there. Returns milliseconds, rounded up. */
-static int64_t take_fraction(struct slice *rest)
+/* Reads ".123" if it is there. Returns milliseconds. */
+static int64_t take_fraction(struct slice *rest, bool rounds_up)
 {
     int64_t ms = 0, weight = 100;
     bool finer = false;
@@ -57,7 +57,7 @@ static int64_t take_fraction(struct slice *rest)
         finer |= weight == 0 && rest->data[at] != '0';
     }
     *rest = slice_of(rest->data + at, rest->length - at);
-    return ms + finer;
+    return ms + (finer && rounds_up);
 }
 
 static bool is_utc(struct slice text)
@@ -65,11 +65,24 @@ static bool is_utc(struct slice text)
     return slice_is_word(text, "z") || slice_is_word(text, "utc") || slice_is_word(text, "gmt");
 }
 
-/* Reads `+hh:mm`, `+hhmm` or `+hh`, as seconds east of UTC. */
+/* Takes `:ss` off the end of `+hh:mm:ss`, which Python and Java write for times before a place had
+ * a time zone. */
+static int64_t take_offset_seconds(struct slice *text)
+{
+    const uint8_t *at = text->data;
+    if (text->length != sizeof "+hh:mm:ss" - 1 || at[3] != ':' || at[6] != ':' || !isdigit(at[7]) ||
+        at[7] > '5' || !isdigit(at[8]))
+        return 0;
+    text->length = sizeof "+hh:mm" - 1;
+    return (at[0] == '-' ? -1 : 1) * ((at[7] - '0') * 10 + at[8] - '0');
+}
+
+/* Reads `+hh:mm:ss`, `+hh:mm`, `+hhmm` or `+hh`, as seconds east of UTC. */
 static bool read_offset(struct slice text, int64_t *ret_seconds)
 {
     char given[sizeof "+hh:mm"] = "";
     struct tm parts = {0};
+    int64_t odd_seconds = take_offset_seconds(&text);
     if (text.length == 0 || text.length >= sizeof given)
         return false;
     memcpy(given, text.data, text.length);
@@ -78,7 +91,7 @@ static bool read_offset(struct slice text, int64_t *ret_seconds)
     bool digits_at_ends = isdigit((uint8_t)given[1]) && isdigit((uint8_t)given[text.length - 1]);
     if (!digits_at_ends || strptime(given, "%z", &parts) != given + text.length)
         return false;
-    *ret_seconds = parts.tm_gmtoff;
+    *ret_seconds = parts.tm_gmtoff + odd_seconds;
     return *ret_seconds > -24 * 3600 && *ret_seconds < 24 * 3600;
 }
 
@@ -106,15 +119,16 @@ bool timestamp_parse(struct slice text, enum timestamp_use use, uint64_t *ret_ms
     struct slice rest = text;
     if (!take_seconds(&rest, &seconds, &leap))
         return false;
-    int64_t ms = text.length - rest.length == SECONDS_END ? take_fraction(&rest) : 0;
+    bool has_seconds = text.length - rest.length == SECONDS_END;
+    int64_t ms = has_seconds ? take_fraction(&rest, use == TIMESTAMP_START) : 0;
     if (!read_zone(rest, &offset))
         return false;
     if (use == TIMESTAMP_END && text.length == DATE_END)
         ms = 86400 * 1000 - 1;
     seconds -= offset;
     ms += seconds * 1000;
-    if (ms > last_ms || (leap && seconds % 86400 != 0))
+    if (leap && seconds % 86400 != 0)
         return false;
-    *ret_ms = ms < 0 ? 0 : (uint64_t)ms;
+    *ret_ms = ms < 0 ? 0 : (uint64_t)(ms < last_ms ? ms : last_ms);
     return true;
 }

@@ -11,8 +11,9 @@ enum { TIMESTAMP_LENGTH_MAX = 48 };
 /* A date alone is the first millisecond of that day, or as the end of a range its last. */
 enum timestamp_use { TIMESTAMP_START, TIMESTAMP_END };
 
-/* Returns false unless the text is a time up to the year 9999. One before 1970, such as Go's zero
- * time, is 0. Fractions of a millisecond are rounded up, so that nothing happens too early. */
+/* Returns false unless the text is a time. One before 1970, such as Go's zero time, is 0; one that
+ * an offset or a fraction takes beyond the year 9999 is that year's last millisecond. Fractions of a
+ * millisecond are rounded up, so that nothing happens too early, and down at the end of a range. */
 bool timestamp_parse(struct slice text, enum timestamp_use use, uint64_t *ret_ms);
 
 #endif

@@ -40,6 +40,8 @@ static void read_edge(struct body_fields *fields, const char *name, enum timesta
         body_fields_integer_u64(fields, name, 1, (UINT64_C(1) << 53) - 1, &edge->id);
     else
         edge->timed = body_fields_time(fields, name, BODY_OPTIONAL, use, &edge->ms);
+    if (edge->timed && edge->ms == 0) /* It would be shown as not given. */
+        edge->ms = 1;
 }
 
 /* Waiting messages are sent anyway, and settled ones cannot be discarded. */

@@ -50,6 +50,13 @@ static void test_times(void **state)
         {"1969-12-31T23:59:59Z", 0},
         {"1970-01-01T00:00:00+00:01", 0},
         {"9999-12-31T23:59:59.999Z", 253402300799999},
+        /* The largest and smallest of Python and .NET. */
+        {"9999-12-31T23:59:59.999999", 253402300799999},
+        {"9999-12-31T23:59:59.9999999+00:00", 253402300799999},
+        {"9999-12-31T23:59:59.9999999-14:00", 253402300799999},
+        {"0001-01-01T00:00:00.0000000+14:00", 0},
+        {"0001-01-01T00:00:00+00:53:28", 0},
+        {"1970-01-01T00:00:00-00:44:30", 2670000},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         uint64_t ms = 1;
@@ -91,8 +98,8 @@ static void test_no_times(void **state)
         "2026-01-02T24:00:00Z",
         "2026-01-02T03:60:00Z",
         "2026-01-02T03:04:60Z",
-        "9999-12-31T23:59:59-00:01",
-        "9999-12-31T23:59:59.9999Z",
+        "2026-01-02T03:04:05+01:00:60",
+        "2026-01-02T03:04:05+01:00:0",
         "02026-01-02T03:04:05Z",
         "1767323045",
     };
@@ -110,6 +117,8 @@ static void test_a_date_as_an_end_includes_the_day(void **state)
     assert_int_equal(ms, 1767312000000 - 1);
     assert_true(timestamp_parse(slice_text("2026-01-02 00:00"), TIMESTAMP_END, &ms));
     assert_int_equal(ms, 1767312000000);
+    assert_true(timestamp_parse(slice_text("2026-01-01T23:59:59.9999999Z"), TIMESTAMP_END, &ms));
+    assert_int_equal(ms, 1767312000000 - 1);
 }
 
 int main(void)
