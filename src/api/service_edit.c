@@ -175,7 +175,7 @@ static void propose_topic(struct service_edit *edit, const struct topic *topic,
 {
     struct encoder names = {0};
     struct inbox_options *inbox = &update->options.inbox;
-    if (edit->topic.refuses_replaced && !edit->topic.compares &&
+    if (edit->topic.refuses_replaced &&
         inbox_secret_was_replaced(&topic->options.inbox, inbox->secret)) {
         refuse(edit, ERR_INVALID, "inbox_secret",
                "was replaced, and may have leaked: give the current one, or bring this one back "

@@ -221,10 +221,10 @@ def test_another_format_than_original_gets_a_warning(node):
 
 
 def test_definitions_take_a_new_secret_and_bring_no_replaced_one_back(shared, name):
-    def apply(secret, **more):
+    def apply(secret, how="--yes", **more):
         topic = {"name": name, "inbox": "github", "inbox_secret": {"env": "HOOK_SECRET"}, **more}
         options = {"stdin": json.dumps({"topics": [topic]}), "env": {"HOOK_SECRET": secret}}
-        return run_program("apply", "-", "--yes", f"--url={shared.url}", **options)
+        return run_program("apply", "-", how, f"--url={shared.url}", **options)
 
     def statuses():
         return [post(shared, name, secret=each).status for each in (SECRET, "leaked", "third")]
@@ -237,8 +237,11 @@ def test_definitions_take_a_new_secret_and_bring_no_replaced_one_back(shared, na
     assert (apply("leaked").returncode, statuses()) == (1, [404] * 3)
     assert change(shared, name, inbox="github", inbox_secret="third").status == 200
     for old in (SECRET, "leaked"):
-        done = apply(old, retention_seconds=77)
-        assert done.returncode == 1 and "was replaced" in done.stderr, done
+        for how in ("--dry-run", "--yes"):
+            done = apply(old, how, retention_seconds=77)
+            assert done.returncode == 1 and done.stderr.count("was replaced") == 1, done
+            assert "another value" in done.stdout and "not be compared" not in done.stderr
+    assert apply("third", "--dry-run").returncode == apply("new", "--dry-run").returncode == 0
     assert statuses() == [401, 401, 200]
     assert shared.get(f"/api/topics/{name}").json()["data"]["retention_seconds"] == 77
     assert change(shared, name, inbox_secret=SECRET).status == 200

@@ -75,8 +75,26 @@ static void ask_to_compare(struct client_pool *pool, const struct change *change
     free(body);
 }
 
-/* Returns false if some are left uncompared: the node is too old, or the token may only read. */
-static bool compare_masked(struct definitions_run *run, struct client_pool *pool)
+/* The node refuses a comparison as it would the change. The plan shows the refused fields. */
+static void take_refusal(struct definitions_run *run, const struct pool_answer *taken,
+                         json_t *refusals)
+{
+    const struct change *change = taken->context;
+    const char *field;
+    json_t *texts, *names = json_array();
+    json_object_foreach((json_t *)json_below(taken->answer.json, "data.errors"), field, texts)
+        json_array_append_new(names, json_string(field));
+    definitions_run_take_comparison(run, change, names);
+    json_decref(names);
+    if (refusals != NULL)
+        json_array_append_new(refusals,
+                              json_pack("{s:s, s:i, s:O?}", "subject", change->subject, "status",
+                                        (int)taken->answer.status, "problem", taken->answer.json));
+}
+
+/* Returns false if some are left uncompared: the node is too old, or the token may only read.
+ * Appends to `refusals`, unless that is NULL, what definitions_run_refusals() would have. */
+static bool compare_masked(struct definitions_run *run, struct client_pool *pool, json_t *refusals)
 {
     const struct plan *plan = definitions_run_plan(run);
     struct pool_answer taken;
@@ -93,11 +111,14 @@ static bool compare_masked(struct definitions_run *run, struct client_pool *pool
         if (!client_pool_take(pool, &taken))
             return compared;
         const json_t *names = json_below(taken.answer.json, "data.changes");
-        compared &= json_is_array(names);
-        if (json_is_array(names))
+        if (json_is_array(names)) {
             definitions_run_take_comparison(run, taken.context, names);
-        else if (taken.answer.status != 400 && taken.answer.status != 409)
+        } else if (taken.answer.status == 400 || taken.answer.status == 409) {
+            take_refusal(run, &taken, refusals);
+        } else {
+            compared = false;
             next = plan->count; /* The others would fail, too. */
+        }
     }
 }
 
@@ -214,7 +235,7 @@ static int replan_and_apply(struct definitions_run *run, struct client_pool *poo
     int status = apply_run_phase(run, pool, invocation);
     if (status != STATUS_DONE)
         return status;
-    (void)compare_masked(run, pool);
+    (void)compare_masked(run, pool, NULL);
     if (definitions_run_has_new_changes(run)) {
         bool asks = !flag_given(invocation, "yes") && outcome_is_interactive();
         fputs("The cluster has changed meanwhile: there is a new plan.\n", stderr);
@@ -227,9 +248,8 @@ static int replan_and_apply(struct definitions_run *run, struct client_pool *poo
     return apply_run_phase(run, pool, invocation);
 }
 
-static int report_refusals(const struct definitions_run *run, const struct invocation *invocation)
+static int report_refusals(const json_t *refusals, const struct invocation *invocation)
 {
-    const json_t *refusals = definitions_run_refusals(run);
     size_t count = json_array_size(refusals);
     struct client *client = client_new(invocation);
     for (size_t i = 0; i < count && i < DEFINITIONS_REPORTED_MAX; i++) {
@@ -253,14 +273,17 @@ static int apply_changes(struct definitions_run *run, struct client_pool *pool,
     int status = apply_run_phase(run, pool, invocation);
     while (status == STATUS_DONE && definitions_run_replan(run))
         status = replan_and_apply(run, pool, invocation);
-    return status == STATUS_DONE ? report_refusals(run, invocation) : status;
+    return status == STATUS_DONE ? report_refusals(definitions_run_refusals(run), invocation)
+                                 : status;
 }
 
 static int change(struct definitions_run *run, struct client_pool *pool,
                   const struct invocation *invocation)
 {
     const struct plan *plan = definitions_run_plan(run);
-    bool compared = compare_masked(run, pool);
+    bool is_dry = flag_given(invocation, "dry-run");
+    json_t *refusals = is_dry ? json_array() : NULL;
+    bool compared = compare_masked(run, pool, refusals);
     if (flag_given(invocation, "json"))
         print_json(plan);
     else
@@ -270,7 +293,12 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         fputs("The values of headers and credentials could not be compared: applying the file sets "
               "them again, which may change them.\n",
               stderr);
-    if (plan->count == 0 || flag_given(invocation, "dry-run"))
+    if (is_dry) {
+        int status = report_refusals(refusals, invocation);
+        json_decref(refusals);
+        return status;
+    }
+    if (plan->count == 0)
         return STATUS_DONE;
     bool visible = plan->count > plan->resends_only;
     if (visible && !flag_given(invocation, "yes") && !outcome_confirm("Continue?")) {
