@@ -148,7 +148,7 @@ const char *publisher_options_gap(const struct publisher_options *options, const
 
 void publisher_options_tell_mask(const struct publisher_options *options, struct problem *problem)
 {
-    if (target_path_is_masked(options->target))
+    if (target_stands_for_secret(options->target, options->target_is_secret))
         problem_field(problem, "target", secret_only_mask);
     if (publisher_headers_have_mask(options->headers))
         problem_field(problem, "headers", secret_only_mask);

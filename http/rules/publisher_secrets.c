@@ -96,7 +96,8 @@ static const char *keep_target(struct publisher_options *options,
                                struct arena *arena)
 {
     bool kept = is_kept(options, given, publisher_option_find("target"));
-    if (!kept && target_path_is_masked(options->target)) {
+    bool is_secret = stored->target_is_secret || options->target_is_secret;
+    if (!kept && target_stands_for_secret(options->target, is_secret)) {
         if (!slice_equal(options->target, publisher_target_shown(stored, arena)))
             return secret_only_mask;
         options->target = stored->target;

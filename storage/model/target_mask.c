@@ -19,7 +19,13 @@ static struct slice path_of(struct slice url)
 bool target_path_is_masked(struct slice url)
 {
     struct slice path = url.length == 0 ? url : path_of(url);
-    return slice_take_prefix(&path, "/" SECRET_MASK);
+    return slice_take_prefix(&path, "/" SECRET_MASK "-");
+}
+
+bool target_stands_for_secret(struct slice url, bool is_secret)
+{
+    struct slice path = url.length == 0 ? url : path_of(url);
+    return is_secret ? slice_take_prefix(&path, "/" SECRET_MASK) : target_path_is_masked(url);
 }
 
 struct slice target_mask_path(struct slice url, struct arena *arena)

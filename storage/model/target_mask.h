@@ -12,5 +12,8 @@
  * SHA-256 of its place, which tells the targets of one host apart. A masked URL stays as it is. */
 struct slice target_mask_path(struct slice url, struct arena *arena);
 bool target_path_is_masked(struct slice url);
+/* Returns whether a user has sent a mask. For a secret target it needs no fingerprint; for others
+ * the stars alone are an ordinary path. */
+bool target_stands_for_secret(struct slice url, bool is_secret);
 
 #endif

@@ -299,3 +299,15 @@ def test_the_mask_is_no_password_of_an_origin_host(node):
     assert set(change(shown.replace("example", "test")).errors) == {"origin_host"}
     copied = node.post("/api/topics", {"name": "copy", "origin_host": shown})
     assert set(copied.errors) == {"origin_host"}
+
+
+def test_stars_are_a_path_unless_they_could_be_a_mask(shared, name):
+    shared.topic(name)
+    stars = "http://127.0.0.1:9/***"
+    body = {"topic": name, "active": False}
+    for wrong in ({"target": f"{stars}-3f9c0a17b2e4"}, {"target": stars, "target_is_secret": True}):
+        assert list(shared.post("/api/publishers", {**body, **wrong}).errors) == ["target"]
+    assert shared.publisher(stars, name)["target"] == stars
+    secret = shared.publisher("http://127.0.0.1:9/hidden", name, target_is_secret=True)["id"]
+    for more in ({}, {"target_is_secret": False}):
+        assert list(patch(shared, secret, {"target": f"{stars}/a", **more}).errors) == ["target"]
