@@ -4,6 +4,7 @@
 # The NAME of objects and volumes, which cannot be changed later. Empty: the release's name, or
 # what the manual says under "Helm".
 fullnameOverride: ""
+useFullnameOverride: false # `helm template` and Argo CD need true beside it: see there.
 
 image:
   repository: postoffice

@@ -12,11 +12,14 @@ import pytest
 import yaml
 
 from node import ROOT
+from released_data import VERSIONS
 from test_manifests import (  # noqa: F401
-    CHART, EVERYTHING, NAME, environment, helm, objects_of, pod_of, pytestmark, run_tool, selectors
+    CHART, EVERYTHING, NAME, environment, helm, objects_in, objects_of, pod_of, pytestmark,
+    run_tool, selectors,
 )  # fmt: skip
 
-RELEASED = ROOT / "tests/kubernetes/chart-0.3.0"
+CHARTS = {at.name[6:]: at for at in sorted((ROOT / "tests/kubernetes").glob("chart-*"))}
+RELEASED = CHARTS["0.3.0"]
 RELEASED_VALUES = {
     "image": {"repository": "registry.example/po", "tag": 1, "pullSecrets": ["pull"]},
     "replicas": "5",
@@ -65,7 +68,7 @@ def parent_of(chart, folder, name):
 
 @contextlib.contextmanager
 def kubernetes_with(objects):
-    """Gives helm's options for a mock of the Kubernetes API that has these Services."""
+    """Gives helm's options for a mock of the Kubernetes API that has these objects."""
     answers = {
         "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
         "/api": {"versions": ["v1"]},
@@ -82,6 +85,12 @@ def kubernetes_with(objects):
         if group:
             versions = [{"groupVersion": f"{group}/v1", "version": "v1"}]
             answers["/apis"]["groups"].append({"name": group, "versions": versions})
+    kind, name = "PersistentVolumeClaim", "persistentvolumeclaims"
+    answers["/api/v1"]["resources"].append({"name": name, "kind": kind, "namespaced": True})
+    claims = [each for key, each in objects.items() if key[0] == kind]
+    answers[f"/api/v1/namespaces/default/{name}"] = {
+        "apiVersion": "v1", "kind": f"{kind}List", "items": claims
+    }  # fmt: skip
     for (kind, name), each in objects.items():
         answers[f"/api/v1/namespaces/default/{kind.lower()}s/{name}"] = each
 
@@ -152,11 +161,115 @@ def test_a_dependency_that_has_its_parents_name_keeps_it(tmp_path):
     assert what_must_stay(named) == what_must_stay(installed)
 
 
-def test_a_running_cluster_is_not_renamed(tmp_path):
-    """0.3.0 ignored this value."""
-    with kubernetes_with(helm(tmp_path, "events", RELEASED)) as options:
-        words = refusal("events", CHART, "--set=fullnameOverride=other", *options)
-    assert "the cluster runs as events" in words
+def as_installed(tmp_path, installed, chart, values):
+    """What `helm upgrade events` makes of a cluster with these objects."""
+    (tmp_path / "own.json").write_text(json.dumps(values))
+    with kubernetes_with(installed) as options:
+        return run_tool("helm", "template", "events", chart, "-f", tmp_path / "own.json", *options)
+
+
+@pytest.mark.parametrize("version", CHARTS)
+@pytest.mark.parametrize("parent", [None, "shop"])
+def test_fullname_override_never_renames_a_cluster(tmp_path, version, parent):
+    """0.3.0 ignored this value, and 0.4.0 used it."""
+    old, new = (
+        parent_of(chart, tmp_path / chart.name, parent) if parent else chart
+        for chart in (CHARTS[version], CHART)
+    )
+
+    def values(**more):
+        own = {"fullnameOverride": "other", **more}
+        return {"postoffice": own} if parent else own
+
+    installed = helm(tmp_path, "events", old, **values())
+    (name,) = (name for kind, name in installed if kind == "StatefulSet")
+    claim = {"metadata": {"name": f"data-{name}-0", "labels": {NAME: name}}}
+    for left in (installed, {("PersistentVolumeClaim", f"data-{name}-0"): claim}):
+        done = as_installed(tmp_path, left, new, values())
+        if parent and name == "events":  # It could also be a second copy of the chart.
+            assert "useFullnameOverride" in done.stderr
+        else:
+            assert what_must_stay(objects_in(done)) == what_must_stay(installed)
+    # Argo CD renders without a cluster, so the values must say which name it has.
+    (tmp_path / "own.json").write_text(json.dumps(values()))
+    assert "useFullnameOverride" in refusal("events", new, "-f", tmp_path / "own.json")
+    said = values(useFullnameOverride=True) if name == "other" else values(fullnameOverride="")
+    assert what_must_stay(helm(tmp_path, "events", new, **said)) == what_must_stay(installed)
+
+
+def test_fullname_override_names_only_a_new_cluster(tmp_path):
+    values = {"fullnameOverride": "other"}
+    assert ("StatefulSet", "other") in objects_in(as_installed(tmp_path, {}, CHART, values))
+    values["useFullnameOverride"] = True
+    done = as_installed(tmp_path, helm(tmp_path, "events"), CHART, values)
+    assert "the cluster runs as events" in done.stderr
+
+
+# ---- The values of each release ----
+
+# What 0.3.0 ignored, or took in another type.
+LOOSE_VALUES = {
+    "nameOverride": "left-over",
+    "x-anchors": {"limits": {"memory": "2Gi"}},
+    "replicaCount": 1,
+    "enabled": "yes",
+    "serviceAccount": {"create": True},
+    "image": {"registry": "registry.example", "tag": True, "pullSecrets": [1]},
+    "storage": {"class": "fast", "className": 7},
+    "resources": {"own": {}},
+    "service": {"port": 80},
+    "ingress": {"enabled": False, "hosts": [{"host": "a.example", "paths": ["/"]}], "path": "/"},
+    "tls": {"enabled": "true", "issuer": "own"},
+    "monitoring": {"enabled": "false", "interval": "5s", "labels": {"tier": 1}},
+    "definitionsConfigMap": False,
+    "extraEnv": None,
+    "extraVolumes": None,
+    "patches": {"ingress": {}},
+}
+# Values by the version that first took them. Only 0.4.0 refused the loose ones.
+VALUES = {
+    "0.3.0": {"none": {}, "all": RELEASED_VALUES, "loose": LOOSE_VALUES},
+    "0.4.0": {"new": {**EVERYTHING, "openshift": True, "networkPolicy": {"enabled": False}}},
+}
+
+
+def lost(old, new, path=""):
+    """Names what `old` has and `new` lacks or has changed. It may have more."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return [each for key in old for each in lost(old[key], new.get(key), f"{path}/{key}")]
+    if isinstance(old, list) and isinstance(new, list):
+        missing = (each for each in old if all(lost(each, other) for other in new))
+        return [f"{path}: {each} is missing" for each in missing]
+    return [] if old == new else [f"{path}: {old!r} is now {new!r}"]
+
+
+def test_each_release_has_its_chart_here():
+    assert list(CHARTS) == list(VALUES) == list(VERSIONS[VERSIONS.index("0.3.0") :])
+
+
+@pytest.mark.parametrize("version", CHARTS)
+def test_the_defaults_of_a_release_stay(version):
+    old, new = (yaml.safe_load((at / "values.yaml").read_text()) for at in (CHARTS[version], CHART))
+    assert lost(old, new) == []
+
+
+@pytest.mark.parametrize(
+    "version, values",
+    [
+        pytest.param(version, values, id=f"{version}-{kind}")
+        for version in CHARTS
+        for first, sets in VALUES.items()
+        for kind, values in sets.items()
+        if first <= version and (version, kind) != ("0.4.0", "loose")
+    ],
+)
+def test_the_values_of_a_release_make_the_same_objects(tmp_path, version, values):
+    """All that the released chart made of them is still made, but for its image and alerts."""
+    values = {**values, "image": {"tag": "1", **values.get("image", {})}}
+    old = helm(tmp_path, chart=CHARTS[version], **values)
+    old.get(("PrometheusRule", "postoffice"), {}).pop("spec", None)
+    new = helm(tmp_path, **values)
+    assert old.keys() == new.keys() and lost(old, new) == []
 
 
 # ---- Names ----
@@ -195,8 +308,8 @@ def test_any_release_has_valid_names_and_a_job_that_alerts_know(tmp_path, releas
 @pytest.mark.parametrize(
     "setting, named",
     [
-        ("replicaCount=5", "replicaCount"),
-        ("storage.class=fast", "class"),
+        ("fullnameOverride=A_b,useFullnameOverride=true", "fullnameOverride"),
+        ("service.type=Nodeport", "type"),
         ("replicas=three", "replicas"),
         ("replicas=2", "2 is not possible"),
         ("ingress.enabled=true", "ingress.hosts"),
@@ -206,16 +319,17 @@ def test_a_wrong_value_is_named(setting, named):
     assert named in refusal("postoffice", CHART, "--set", setting)
 
 
-def test_the_schema_knows_the_values_and_no_others():
-    def compare(values, schema):
-        assert set(schema["properties"]) - {"global", "enabled", "claims"} <= set(values)
-        assert schema["additionalProperties"] is False
-        for name, inner in values.items():
-            if "properties" in schema["properties"][name]:
-                compare(inner, schema["properties"][name])
+def notes(*settings):
+    done = run_tool("helm", "install", "events", CHART, "--dry-run=client", *settings)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.partition("\nNOTES:\n")[2]
 
-    values = yaml.safe_load((CHART / "values.yaml").read_text())
-    compare(values, json.loads((CHART / "values.schema.json").read_text()))
+
+def test_the_notes_name_unknown_values_and_no_others():
+    assert "ignored" not in notes("--set=global.a=1,enabled=true,podLabels.a=b")
+    told = notes("--set=replicaCount=5,storage.class=fast,tls.enabled=true")
+    assert "ignored: replicaCount, storage.class\n" in told
+    assert 'tls.enabled is the text "false"' in notes("--set-string=tls.enabled=false")
     assert run_tool("helm", "lint", "--strict", CHART).returncode == 0
 
 
@@ -284,10 +398,6 @@ def test_openshift_and_meshes_get_their_way(tmp_path):
 
 
 def test_the_notes_name_what_is_missing():
-    def notes(*settings):
-        done = run_tool("helm", "install", "events", CHART, "--dry-run=client", *settings)
-        return done.stdout.partition("\nNOTES:\n")[2]
-
     assert "create secret generic events " in notes() and "set image.repository" in notes()
     told = notes("--set=image.repository=registry.example/po,monitoring.enabled=true")
     assert "events-scrape" in told and "image.repository" not in told

@@ -58,7 +58,10 @@ def run_tool(program, *arguments):
 
 
 def objects_of(program, *arguments):
-    done = run_tool(program, *arguments)
+    return objects_in(run_tool(program, *arguments))
+
+
+def objects_in(done):
     assert done.returncode == 0 and not done.stderr, done.stderr
     # The library reads 0440 as Kubernetes does.
     found = [each for each in yaml.safe_load_all(done.stdout) if each]

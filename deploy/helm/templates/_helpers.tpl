@@ -22,16 +22,59 @@ name, as in 0.3.0, wherever that is possible.
 {{- if gt (len $name) 52 }}
   {{- $name = printf "%s-%s" (trunc 43 $name) (sha256sum $name | trunc 8) }}
 {{- end }}
-{{- $name = .Values.fullnameOverride | default $name }}
-{{- if ne $name $release }}
-  {{- $nodes := lookup "v1" "Service" .Release.Namespace (print $release "-nodes") }}
-  {{- if dig "metadata" "labels" "postoffice/scrape" "" $nodes }}
-    {{- if not .Values.fullnameOverride }}
-      {{- $name = $release }}
-    {{- else if not $parents }}
-      {{- fail (printf "fullnameOverride: the cluster runs as %s, and would lose its volumes under another name" $release) }}
+{{- $override := .Values.fullnameOverride | default "" | toString }}
+{{- if eq $override $release }}
+  {{- $name = $release }}
+{{- else if $override }}
+  {{- $name = include "postoffice.overridden" (list . $override $parents) }}
+{{- else if and (ne $name $release) (include "postoffice.runs" (list . $release)) }}
+  {{- $name = $release }}
+{{- end }}
+{{- $name }}
+{{- end }}
+
+{{/* Takes the context and a name. Is empty unless Helm sees a cluster of that name. */}}
+{{- define "postoffice.runs" -}}
+{{- $nodes := lookup "v1" "Service" (index . 0).Release.Namespace (print (index . 1) "-nodes") }}
+{{- dig "metadata" "labels" "postoffice/scrape" "" $nodes }}
+{{- end }}
+
+{{/*
+Takes the context, fullnameOverride and the parent charts. 0.3.0 ignored that value and 0.4.0 used
+it, so the name is that of the cluster or the volumes that exist. A guess could give new volumes.
+*/}}
+{{- define "postoffice.overridden" -}}
+{{- $top := index . 0 }}
+{{- $override := index . 1 }}
+{{- $parents := index . 2 }}
+{{- $release := $top.Release.Name }}
+{{- $name := "" }}
+{{- if include "postoffice.runs" (list $top $override) }}
+  {{- $name = $override }}
+{{- else if include "postoffice.runs" (list $top $release) }}
+  {{- $name = $release }}
+{{- else if not $top.Values.useFullnameOverride }}
+  {{- /* Without a cluster to ask, there is not even an empty list. */}}
+  {{- with lookup "v1" "PersistentVolumeClaim" $top.Release.Namespace "" }}
+    {{- $claims := list }}
+    {{- range .items }}
+      {{- $owner := dig "metadata" "labels" "app.kubernetes.io/name" "" . }}
+      {{- if eq .metadata.name (printf "data-%s-0" $owner) }}{{ $claims = append $claims $owner }}{{ end }}
     {{- end }}
+    {{- $name = ternary $release $override (and (has $release $claims) (not (has $override $claims))) }}
   {{- end }}
+{{- end }}
+{{- /* In a dependency, the cluster of the release's name may belong to another copy of the chart. */}}
+{{- if $top.Values.useFullnameOverride }}
+  {{- if and (eq $name $release) (not $parents) }}
+    {{- fail (printf "fullnameOverride: the cluster runs as %s, and would lose its volumes under another name" $release) }}
+  {{- end }}
+  {{- $name = $override }}
+{{- else if or (not $name) (and (eq $name $release) $parents) }}
+  {{- fail (printf "fullnameOverride: cannot tell whether the cluster is named %s or %s, and the wrong name would give it empty volumes. If the StatefulSet is %s, as the chart 0.3.0 named it, remove fullnameOverride. If it is %s, or new, set useFullnameOverride: true" $release $override $release $override) }}
+{{- end }}
+{{- if and (eq $name $override) (not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name)) }}
+  {{- fail "fullnameOverride: up to 52 small letters, digits and hyphens are expected, beginning with a letter" }}
 {{- end }}
 {{- $name }}
 {{- end }}
@@ -62,4 +105,35 @@ name, as in 0.3.0, wherever that is possible.
 {{- $object := fromYaml (index . 0) }}
 {{- if $object.Error }}{{ fail $object.Error }}{{ end }}
 {{- mergeOverwrite $object (deepCopy (index . 1 | default dict)) | toYaml }}
+{{- end }}
+
+{{/* The values that no template reads. The chart takes them, as 0.3.0 did; the notes name them. */}}
+{{- define "postoffice.unknownValues" -}}
+{{- $sections := dict
+  "image" "repository tag digest pullPolicy pullSecrets"
+  "storage" "size className"
+  "tls" "enabled secret"
+  "apiTls" "enabled secret serverName publicAuthority"
+  "service" "type annotations"
+  "ingress" "enabled className annotations hosts tls"
+  "networkPolicy" "enabled"
+  "monitoring" "enabled secret labels"
+  "patches" "statefulSet container service serviceMonitor networkPolicy" }}
+{{- $others := list "global" "enabled" "fullnameOverride" "useFullnameOverride" "replicas"
+  "existingSecret" "resources" "openshift" "nodeSelector" "tolerations" "affinity"
+  "topologySpreadConstraints" "priorityClassName" "serviceAccountName" "podLabels" "podAnnotations"
+  "definitionsConfigMap" "extraEnv" "extraVolumeMounts" "extraVolumes" }}
+{{- $unknown := list }}
+{{- range $key, $value := .Values }}
+  {{- if hasKey $sections $key }}
+    {{- range $inner, $_ := ternary $value dict (kindIs "map" $value) }}
+      {{- if not (has $inner (splitList " " (get $sections $key))) }}
+        {{- $unknown = append $unknown (print $key "." $inner) }}
+      {{- end }}
+    {{- end }}
+  {{- else if not (has $key $others) }}
+    {{- $unknown = append $unknown $key }}
+  {{- end }}
+{{- end }}
+{{- join ", " $unknown }}
 {{- end }}
