@@ -27,7 +27,7 @@ ELSEWHERE = {
     "docs/kubernetes.md": "tests/kubernetes/test_life.py",
     "docs/migrate.md": "tests/blackbox/test_docs_programs.py",
     "docs/outbox.md": "tests/blackbox/test_docs_programs.py",
-    "docs/recipes.md": "tests/blackbox/test_docs_output.py",
+    "docs/recipes.md": "tests/blackbox/test_docs_recipes.py",
     "docs/pull.md": "tests/blackbox/test_docs_output.py",
     "docs/promises.md": "tests/blackbox/test_docs_programs.py",
 }

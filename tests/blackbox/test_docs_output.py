@@ -1,11 +1,10 @@
-"""The output that the manual shows is what the program prints; its recipes work as they stand."""
+"""The output that the manual shows is what the program prints."""
 
 import json
 import re
 import shlex
 
 import pytest
-import yaml
 
 from manual import blocks, replace, wait_ready
 from marks import release_only
@@ -109,7 +108,7 @@ def test_the_examples_of_the_api_are_its_answers(new_node):
         assert (answer.status, read(answer.body.decode())) == (status, read(content))
 
 
-# ---- docs/recipes.md ----
+# ---- docs/pull.md ----
 
 
 @pytest.fixture
@@ -118,56 +117,6 @@ def admin_token(machine):
     machine.start("postoffice serve --api-tokens-file tokens")
     wait_ready(machine)
     return token
-
-
-@in_sandbox
-def test_a_chat_gets_the_text_of_a_notice(machine, admin_token):
-    (notices,) = blocks("docs/recipes.md")
-    _, received = machine.start("postoffice listen")
-    wait_until(lambda: "listening" in received(), "the chat is up")
-    told = machine.run(
-        f"export POSTOFFICE_TOKEN={admin_token}\n"
-        + replace(notices, CHAT_URL="http://127.0.0.1:8000/hooks/hidden")
-        + "postoffice topic create orders;"
-        "postoffice publisher create -t orders --target http://127.0.0.1:8000/;"
-        "postoffice publisher pause 2; postoffice publisher list"
-    )
-    assert "hidden" not in told
-    wait_until(lambda: '"text":"Publisher 2 of topic orders' in received(), "the notice arrives")
-
-
-@in_sandbox
-def test_the_commands_of_timer_and_cron_job_make_backups(machine, admin_token):
-    service, _ = blocks("docs/recipes.md", "ini")
-    machine.run("mkdir kept /backups; cd kept; touch -d '8 days ago' old.backup; touch new.backup")
-    signed_in = f"export POSTOFFICE_TOKEN={admin_token};"
-    for command in re.findall("^ExecStart=(.*)", service, re.M):
-        machine.run(f"{signed_in} cd kept; set -f; {command.replace('$$', '$')}")
-    assert re.fullmatch(r"[\d-]{10}\.backup\nnew.backup\n", machine.run("ls kept"))
-    job = yaml.safe_load(blocks("docs/recipes.md", "yaml")[0])["spec"]["jobTemplate"]
-    (container,) = job["spec"]["template"]["spec"]["containers"]
-    machine.run(f"{signed_in} postoffice {' '.join(container['args']).replace('$(POD_NAME)', 'a')}")
-    machine.run("postoffice check /backups/a.backup; postoffice check kept/2*.backup")
-
-
-@in_sandbox
-def test_a_proxy_adds_the_token_for_those_who_are_signed_in(machine, admin_token):
-    (locations,) = blocks("docs/recipes.md", "nginx")
-    (machine.home / "nginx.conf").write_text(
-        "daemon off; events {} http { server { listen 127.0.0.1:8080;"
-        + replace(locations, TOKEN=admin_token)
-        + "} server { listen 127.0.0.1:4180; if ($cookie_person) { return 202; } return 401; } }"
-    )
-    machine.start("nginx -c $PWD/nginx.conf")
-    machine.run("until curl -s -o /dev/null 127.0.0.1:8080; do sleep 0.1; done")
-    create = """curl -s -w ' %{http_code}' 127.0.0.1:8080/api/topics --json '{"name": "a"}'"""
-    assert machine.run(create).endswith(" 401")
-    assert machine.run(f"{create} -b person=1 -H 'origin: http://other.example'").endswith(" 403")
-    assert machine.run(f"{create} -b person=1 -H 'origin: http://127.0.0.1:8080'").endswith(" 201")
-    assert '"role":"admin"' in machine.run("curl -s -b person=1 127.0.0.1:8080/api/session")
-
-
-# ---- docs/pull.md ----
 
 
 @in_sandbox
