@@ -35,6 +35,7 @@ enum backend_caller_kind {
 struct backend_caller {
     enum backend_caller_kind kind;
     uint32_t token_id;   /* Only a token of the store has one. */
+    uint32_t rotations;  /* They tell which of its secrets was shown. */
     enum role role;      /* An anonymous caller is an admin. */
     struct slice name;   /* This is the token's name, or "anonymous". */
     struct slice topics; /* The caller is limited to this text list; empty: it is not limited. */
@@ -229,7 +230,7 @@ struct backend_messages {
 struct backend_tokens {
     const struct token *all;
     uint32_t count;
-    struct slice secret;  /* Only a new token has one. */
+    struct slice secret;  /* Only a new or rotated token has one. */
     bool reaches_private; /* With a new token: targets may have private addresses. */
 };
 
@@ -594,7 +595,10 @@ struct backend {
      * This and token_revoke() answer once every reachable member has applied the change.
      * Errors: ERR_EXISTS on `name`; ERR_CONFLICT with a detail. */
     void (*token_create)(void *context, uint64_t ticket, const struct token *token);
-    /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
+    /* Gives the token a new secret, and answers in the same way.
+     * Errors, as for the next: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
+    void (*token_rotate)(void *context, uint64_t ticket, struct slice name,
+                         uint32_t overlap_seconds);
     void (*token_revoke)(void *context, uint64_t ticket, struct slice name);
     /* Sets `tokens` to those of the cluster, by ascending id. */
     void (*token_list)(void *context, uint64_t ticket, enum backend_consistency consistency,

@@ -1,4 +1,4 @@
-/* Parses the request body that creates a token. */
+/* Parses the request bodies that create and rotate a token. */
 #include "base/bounds.h"
 #include "base/clock.h"
 #include "http/json/request_body.h"
@@ -46,4 +46,15 @@ void request_body_token(struct slice body, struct arena *arena, struct problem *
     const char *fault = named ? token_fault(ret_token, &field) : NULL;
     if (fault != NULL)
         problem_field(problem, field, fault);
+}
+
+void request_body_rotation(struct slice body, struct arena *arena, struct problem *problem,
+                           uint32_t *ret_seconds)
+{
+    enum { DAY_SECONDS = 24 * 3600 };
+    static const char *const names[] = {"overlap_seconds", NULL};
+    struct body_fields fields;
+    *ret_seconds = DAY_SECONDS;
+    if (body_fields_scan_strict(&fields, body, names, arena, problem))
+        body_fields_integer(&fields, "overlap_seconds", 0, 365 * DAY_SECONDS, ret_seconds);
 }

@@ -78,7 +78,7 @@ static void write_snapshot(struct json_writer *json, const char *name, enum audi
         json_write_end(json, '}');
         break;
     case AUDIT_OF_TOKEN:
-        token_write(json, &snapshot->token);
+        token_write(json, &snapshot->token, 0);
         break;
     case AUDIT_OF_LEADER:
         write_number(json, "leader", snapshot->node_id);

@@ -63,6 +63,7 @@ void replay_cancel(struct request *request);
 /* token_resource.c */
 void token_create(struct request *request);
 void token_list(struct request *request);
+void token_rotate(struct request *request);
 void token_revoke(struct request *request);
 /* audit_resource.c */
 void audit_list(struct request *request);
@@ -114,8 +115,8 @@ void topic_write(struct json_writer *json, const struct topic *topic);
 void comparison_send(struct request *request, const struct backend_result *result);
 /* Writes the members of a replay, except its topic and its publisher's state. */
 void replay_write(struct json_writer *json, const struct replay *replay);
-/* Writes a token without its secret and its digest. */
-void token_write(struct json_writer *json, const struct token *token);
+/* Writes a token without its secret and its digest, and without an overlap that has ended. */
+void token_write(struct json_writer *json, const struct token *token, uint64_t now_ms);
 /* Writes the member `topics`: a list, or null for all topics. */
 void token_topics_write(struct json_writer *json, struct slice topics);
 

@@ -107,6 +107,8 @@ const struct route http_routes[] = {
     {"GET", "/api/tokens", token_list, "limit,cursor,consistency", 0, true, RIGHT_ADMIN,
      SCOPE_CLUSTER},
     {"POST", "/api/tokens", token_create, "", ROUTE_JSON, true, RIGHT_ADMIN, SCOPE_CLUSTER},
+    {"POST", "/api/tokens/{name}/rotate", token_rotate, "", ROUTE_JSON, true, RIGHT_ADMIN,
+     SCOPE_CLUSTER},
     {"DELETE", "/api/tokens/{name}", token_revoke, "", 0, true, RIGHT_ADMIN, SCOPE_CLUSTER},
     {"GET", "/api/audit", audit_list, "who,action,subject,limit,cursor,consistency", 0, true,
      RIGHT_OPERATE, SCOPE_HANDLER},

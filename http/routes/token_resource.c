@@ -1,4 +1,5 @@
-/* Creates, lists and revokes the cluster's tokens. */
+/* Creates, lists, rotates and revokes the cluster's tokens. */
+#include "base/clock.h"
 #include "http/routes/resources.h"
 
 void token_topics_write(struct json_writer *json, struct slice topics)
@@ -15,24 +16,37 @@ void token_topics_write(struct json_writer *json, struct slice topics)
     json_write_end(json, ']');
 }
 
-static void write_members(struct json_writer *json, const struct token *token)
+static void write_members(struct json_writer *json, const struct token *token, uint64_t now_ms)
 {
+    uint64_t overlap_ms = token_overlap_ms(token);
     json_member_text(json, "name", token->name);
     json_member_string(json, "role", role_text(token->role));
     token_topics_write(json, token->topics);
     json_member_boolean(json, "may_cancel", token->may_cancel);
     json_member_time(json, "created_at", token->created_ms);
     json_member_time(json, "expires_at", token->expires_ms);
+    json_member_time(json, "rotated_at", token->rotated_ms);
+    json_member_time(json, "overlap_ends_at", overlap_ms > now_ms ? overlap_ms : 0);
 }
 
-void token_write(struct json_writer *json, const struct token *token)
+void token_write(struct json_writer *json, const struct token *token, uint64_t now_ms)
 {
     json_write_begin(json, '{');
-    write_members(json, token);
+    write_members(json, token, now_ms);
     json_write_end(json, '}');
 }
 
 /* Only this answer shows the secret. */
+static void send_with_secret(struct request *request, const struct backend_tokens *made, int status)
+{
+    struct json_writer json = request_data_begin(request);
+    json_write_begin(&json, '{');
+    write_members(&json, made->all, made->all->rotated_ms);
+    json_member_text(&json, "token", made->secret);
+    json_write_end(&json, '}');
+    request_data_send(request, &json, status);
+}
+
 static void on_created(struct request *request, const struct backend_result *result)
 {
     struct problem advice = {0};
@@ -41,12 +55,7 @@ static void on_created(struct request *request, const struct backend_result *res
                        "lets its holder send requests to your private addresses and read the "
                        "answers: start the nodes with --target-policy strict");
     (void)request_failed(request, &advice);
-    struct json_writer json = request_data_begin(request);
-    json_write_begin(&json, '{');
-    write_members(&json, &result->tokens.all[0]);
-    json_member_text(&json, "token", result->tokens.secret);
-    json_write_end(&json, '}');
-    request_data_send(request, &json, 201);
+    send_with_secret(request, &result->tokens, 201);
 }
 
 void token_create(struct request *request)
@@ -72,7 +81,7 @@ static void on_list(struct request *request, const struct backend_result *result
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
-        token_write(&json, &result->tokens.all[i]);
+        token_write(&json, &result->tokens.all[i], clock_wall_ms());
     request_page_end(request, &json, 'k',
                      count < result->tokens.count ? result->tokens.all[count - 1].id : 0);
 }
@@ -84,6 +93,22 @@ void token_list(struct request *request)
     if (request_page(request, 'k', &page))
         backend->token_list(backend->context, request_wait(request, on_list), request->consistency,
                             &page);
+}
+
+static void on_rotated(struct request *request, const struct backend_result *result)
+{
+    send_with_secret(request, &result->tokens, 200);
+}
+
+void token_rotate(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct problem problem = {0};
+    uint32_t overlap_seconds;
+    request_body_rotation(request->body, &request->arena, &problem, &overlap_seconds);
+    if (!request_failed(request, &problem))
+        backend->token_rotate(backend->context, request_wait(request, on_rotated),
+                              request->parameter, overlap_seconds);
 }
 
 static void on_revoked(struct request *request, const struct backend_result *result)

@@ -65,7 +65,7 @@ bool identity_of_token(const struct request *request, struct slice token,
 
 static const char outside[] = "This token is limited to other topics.";
 static const char unknown_token[] =
-    "This token is unknown: it was never created, has expired, or was revoked.";
+    "This token is unknown: it was never created, has expired, or was revoked or rotated.";
 
 /* A proxy may ask browsers for a password of its own, which they then add to every request. */
 static bool may_be_of_proxy(const struct request *request)
@@ -167,7 +167,7 @@ static bool recognize(struct request *request)
         return true;
     return refuse_unknown(request, request->caller.kind == CALLER_ANONYMOUS
                                        ? "This needs a token: the cluster's leader requires one."
-                                       : "This token has expired or was revoked.");
+                                       : "This token has expired, or was revoked or rotated.");
 }
 
 /* The member that forwarded the request has checked the right, which may be in its own file. */
@@ -355,9 +355,14 @@ uint32_t identity_scope(const struct request *request)
     return scope == 0 ? 1 : scope;
 }
 
+/* A flag in the kind: the rotations follow. Members that do not know it have no rotated tokens. */
+enum { ROTATED = 0x80 };
+
 void identity_encode(struct encoder *out, const struct backend_caller *caller)
 {
-    encoder_u8(out, (uint8_t)caller->kind);
+    encoder_u8(out, (uint8_t)(caller->kind | (caller->rotations != 0 ? ROTATED : 0)));
+    if (caller->rotations != 0)
+        encoder_u32(out, caller->rotations);
     encoder_u32(out, caller->token_id);
     encoder_u8(out, (uint8_t)caller->role);
     encoder_string(out, caller->name);
@@ -367,7 +372,10 @@ void identity_encode(struct encoder *out, const struct backend_caller *caller)
 bool identity_decode(struct decoder *in, struct backend_caller *ret_caller)
 {
     uint8_t kind = decoder_u8(in);
-    struct backend_caller caller = {.token_id = decoder_u32(in)};
+    struct backend_caller caller = {.rotations = (kind & ROTATED) != 0 ? decoder_u32(in) : 0};
+    if (caller.rotations != 0)
+        kind ^= ROTATED;
+    caller.token_id = decoder_u32(in);
     uint8_t role = decoder_u8(in);
     caller.name = decoder_string(in);
     caller.topics = decoder_string(in);

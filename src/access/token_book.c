@@ -8,12 +8,15 @@
 #include <stdlib.h>
 
 enum { PLACES = 32768 };
-static_assert(PLACES >= 2 * (BOUND_TOKENS + BOUND_TOKENS_OF_FILE),
-              "at least half of the table stays free");
+static_assert(PLACES * 4 / 5 >= BOUND_TOKENS * TOKEN_SECRETS + BOUND_TOKENS_OF_FILE,
+              "a fifth of the table stays free, even if all tokens have old secrets");
 
 struct entry {
     struct token token; /* Its texts are the entry's. */
     struct arena texts;
+    /* Each old secret stands for a copy of the token that expires with it. */
+    struct token old[TOKEN_OLD_SECRETS];
+    uint32_t old_count;
 };
 
 struct token_book {
@@ -44,8 +47,11 @@ static void enter(struct token_book *book, const struct token *token)
 static void enter_all(struct token_book *book)
 {
     memset(book->table, 0, sizeof book->table);
-    for (uint32_t i = 0; i < book->count; i++)
+    for (uint32_t i = 0; i < book->count; i++) {
         enter(book, &book->cluster[i]->token);
+        for (uint32_t j = 0; j < book->cluster[i]->old_count; j++)
+            enter(book, &book->cluster[i]->old[j]);
+    }
     for (uint32_t i = 0; i < book->file.count; i++)
         enter(book, &book->file.tokens[i]);
 }
@@ -83,6 +89,20 @@ void token_book_free(struct token_book *book)
 
 /* ---- The cluster's ---- */
 
+static void copy_old_secrets(struct entry *entry)
+{
+    entry->old_count = 0;
+    for (unsigned i = 0; i < TOKEN_OLD_SECRETS && entry->token.old[i].until_ms != 0; i++) {
+        const struct old_secret *secret = &entry->token.old[i];
+        struct token *copy = &entry->old[entry->old_count++];
+        *copy = entry->token;
+        memcpy(copy->digest, secret->digest, sizeof copy->digest);
+        copy->rotations = secret->rotations;
+        if (!token_has_expired(copy, secret->until_ms))
+            copy->expires_ms = secret->until_ms;
+    }
+}
+
 /* Apply lets no more than BOUND_TOKENS in. */
 static void add(struct token_book *book, const struct token *token)
 {
@@ -91,6 +111,7 @@ static void add(struct token_book *book, const struct token *token)
     entry->token.name = arena_copy(&entry->texts, token->name);
     entry->token.topics =
         token->topics.length == 0 ? slice_of(NULL, 0) : arena_copy(&entry->texts, token->topics);
+    copy_old_secrets(entry);
     if (book->count < BOUND_TOKENS)
         book->cluster[book->count++] = entry;
     else
@@ -105,6 +126,18 @@ static void drop(struct token_book *book, uint32_t id)
         entry_free(book->cluster[i]);
         book->cluster[i] = book->cluster[--book->count];
         return;
+    }
+}
+
+static void rotate(struct token_book *book, const struct command_token_rotate *rotation,
+                   uint64_t time_ms)
+{
+    for (uint32_t i = 0; i < book->count; i++) {
+        struct entry *entry = book->cluster[i];
+        if (entry->token.id != rotation->token_id)
+            continue;
+        token_replace_secret(&entry->token, rotation->digest, time_ms, rotation->until_ms);
+        copy_old_secrets(entry);
     }
 }
 
@@ -132,6 +165,8 @@ void token_book_apply(struct token_book *book, const struct applied *applied)
         drop(book, (uint32_t)applied->result->id);
     else if (applied->type == COMMAND_TOKEN_CREATE)
         add(book, &applied->token_create);
+    else if (applied->type == COMMAND_TOKEN_ROTATE)
+        rotate(book, &applied->token_rotate, applied->time_ms);
     else
         return;
     enter_all(book);
@@ -181,18 +216,23 @@ uint32_t token_book_expired(const struct token_book *book, uint64_t now_ms, uint
     return count > 0 && count == book->count && !book->closed ? count - 1 : count;
 }
 
-bool token_book_has(const struct token_book *book, uint32_t id)
+uint32_t token_book_secrets(const struct token_book *book, struct slice name,
+                            const struct token *ret_tokens[TOKEN_SECRETS])
 {
-    for (uint32_t i = 0; i < book->count; i++)
-        if (book->cluster[i]->token.id == id)
-            return true;
-    return false;
+    for (uint32_t i = 0; i < book->count; i++) {
+        const struct entry *entry = book->cluster[i];
+        if (!slice_equal(entry->token.name, name))
+            continue;
+        ret_tokens[0] = &entry->token;
+        for (uint32_t j = 0; j < entry->old_count; j++)
+            ret_tokens[1 + j] = &entry->old[j];
+        return 1 + entry->old_count;
+    }
+    return 0;
 }
 
 const struct token *token_book_named(const struct token_book *book, struct slice name)
 {
-    for (uint32_t i = 0; i < book->count; i++)
-        if (slice_equal(book->cluster[i]->token.name, name))
-            return &book->cluster[i]->token;
-    return NULL;
+    const struct token *secrets[TOKEN_SECRETS];
+    return token_book_secrets(book, name, secrets) == 0 ? NULL : secrets[0];
 }

@@ -33,7 +33,8 @@ void token_book_set_file(struct token_book *book, struct token_list *list);
 /* Whether a request needs a token. */
 bool token_book_is_closed(const struct token_book *book);
 
-/* The token that is presented; NULL: it is none of ours. It may have expired. Valid until the book changes. */
+/* The token that is presented; NULL: it is none of ours. It may have expired: an old secret finds a
+ * copy with its own digest, rotations and expiry. Valid until the book changes. */
 const struct token *token_book_find(const struct token_book *book, struct slice text);
 
 /* Finds at most `most` of the cluster's tokens that have expired, and returns their number. It leaves out
@@ -41,9 +42,14 @@ const struct token *token_book_find(const struct token_book *book, struct slice 
 uint32_t token_book_expired(const struct token_book *book, uint64_t now_ms, uint32_t *ret_ids,
                             uint32_t most);
 
-/* One of the cluster's, by id, by name; one of the file's. */
-bool token_book_has(const struct token_book *book, uint32_t id);
+/* One of the cluster's, and one of the file's. */
 const struct token *token_book_named(const struct token_book *book, struct slice name);
 const struct token *token_book_of_file(const struct token_book *book, struct slice name);
+
+/* Finds what token_book_find() would return for each secret of the cluster's token with this name,
+ * the current one first. Returns their number. */
+enum { TOKEN_SECRETS = 1 + TOKEN_OLD_SECRETS };
+uint32_t token_book_secrets(const struct token_book *book, struct slice name,
+                            const struct token *ret_tokens[TOKEN_SECRETS]);
 
 #endif

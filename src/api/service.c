@@ -141,6 +141,7 @@ struct backend service_backend(struct service *service)
         .must_forward = must_forward,
         .forward = forward,
         .token_create = service_token_create,
+        .token_rotate = service_token_rotate,
         .token_revoke = service_token_revoke,
         .token_list = service_token_list,
         .audit_list = service_audit_list,

@@ -32,6 +32,7 @@ struct backend_caller service_caller_of(const struct token *token)
 {
     return (struct backend_caller){.kind = kind_of(token),
                                    .token_id = token->id,
+                                   .rotations = token->rotations,
                                    .role = token->role,
                                    .name = token->name,
                                    .topics = token->topics,
@@ -71,6 +72,16 @@ bool service_authenticate(void *context, struct slice text, struct backend_calle
     return true;
 }
 
+static bool has_valid_secret(const struct token_book *book, const struct backend_caller *caller)
+{
+    const struct token *secrets[TOKEN_SECRETS];
+    uint32_t count = token_book_secrets(book, caller->name, secrets);
+    for (uint32_t i = 0; i < count; i++)
+        if (secrets[i]->id == caller->token_id && secrets[i]->rotations == caller->rotations)
+            return service_valid_token(secrets[i]) != NULL;
+    return false;
+}
+
 bool service_recognize(void *context, const struct backend_caller *caller)
 {
     struct service *service = context;
@@ -78,8 +89,7 @@ bool service_recognize(void *context, const struct backend_caller *caller)
     case CALLER_ANONYMOUS:
         return !token_book_is_closed(service->parts.tokens);
     case CALLER_OF_STORE:
-        return token_book_has(service->parts.tokens, caller->token_id) &&
-               service_valid_token(token_book_named(service->parts.tokens, caller->name)) != NULL;
+        return has_valid_secret(service->parts.tokens, caller);
     case CALLER_OF_FILE:
         break;
     }

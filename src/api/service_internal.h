@@ -242,6 +242,8 @@ bool service_session_make(void *context, struct slice token, char ret_text[BACKE
 bool service_session_caller(void *context, struct slice session, struct backend_caller *ret_caller);
 /* service_token.c */
 void service_token_create(void *context, uint64_t ticket, const struct token *token);
+void service_token_rotate(void *context, uint64_t ticket, struct slice name,
+                          uint32_t overlap_seconds);
 void service_token_revoke(void *context, uint64_t ticket, struct slice name);
 void service_token_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page);

@@ -12,9 +12,10 @@ static const struct token *find_holder(const struct service *service, struct sli
     struct session session;
     if (!session_read(text, &session) || session.expires_s * 1000 <= clock_wall_ms())
         return NULL;
-    const struct token *holders[] = {token_book_named(book, session.name),
-                                     token_book_of_file(book, session.name)};
-    for (int i = 0; i < 2; i++)
+    const struct token *holders[TOKEN_SECRETS + 1];
+    uint32_t count = token_book_secrets(book, session.name, holders);
+    holders[count++] = token_book_of_file(book, session.name);
+    for (uint32_t i = 0; i < count; i++)
         if (service_valid_token(holders[i]) != NULL &&
             session_belongs(&session, service->parts.session_keys, cluster_id, holders[i]))
             return holders[i];

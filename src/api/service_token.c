@@ -1,4 +1,4 @@
-/* API tokens: create, revoke, remove when they have expired, and list.
+/* API tokens: create, rotate, revoke, remove when they have expired, and list.
  *
  * The answer to a change waits until the other members have applied it, so that a new token works
  * on every node at once, and a revoked one on none. Members that are down are not waited for: they
@@ -26,8 +26,8 @@ struct token_wait {
     uint64_t ticket;
     uint64_t index;
     uint64_t deadline_ms;
-    bool created;
-    struct token token; /* The new token; its texts are in the arena. */
+    bool has_secret;
+    struct token token; /* That of the new secret; its texts are in the arena. */
     struct arena texts;
     char secret[TOKEN_TEXT_SIZE];
 };
@@ -62,7 +62,7 @@ static bool members_have(const struct service *service, uint64_t index)
 static void answer(struct token_wait *wait)
 {
     struct backend_result result = {.ticket = wait->ticket};
-    if (wait->created) {
+    if (wait->has_secret) {
         result.tokens.count = 1;
         result.tokens.all = &wait->token;
         result.tokens.secret = slice_of(wait->secret, TOKEN_TEXT_LENGTH);
@@ -130,24 +130,30 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
     }
 }
 
-static int create(struct token_wait *wait, const struct token *token, struct error *error)
+/* Returns a wait with a copy of the token, and a new secret for it. Refuses the request and returns
+ * NULL if there is none. */
+static struct token_wait *make_secret(struct service *service, uint64_t ticket,
+                                      const struct token *token)
 {
-    int rc = token_text_make(wait->secret, error);
-    if (rc != 0)
-        return rc;
-    wait->created = true;
+    struct error error = {0};
+    struct token_wait *wait = wait_new(service, ticket);
+    if (token_text_make(wait->secret, &error) != 0) {
+        LOG_ERROR("node", "cannot create a token", FIELD_TEXT("error", error.text));
+        fail(wait, ERR_UNAVAILABLE, NULL, "cannot get random bytes for a token");
+        return NULL;
+    }
+    wait->has_secret = true;
     wait->token = *token;
     wait->token.name = arena_copy(&wait->texts, token->name);
     if (token->topics.length > 0)
         wait->token.topics = arena_copy(&wait->texts, token->topics);
     token_text_digest(slice_of(wait->secret, TOKEN_TEXT_LENGTH), wait->token.digest);
-    return 0;
+    return wait;
 }
 
 void service_token_create(void *context, uint64_t ticket, const struct token *token)
 {
     struct service *service = context;
-    struct error error = {0};
     int rc = service_change_check(service);
     if (rc == 0 && (token_book_named(service->parts.tokens, token->name) ||
                     token_book_of_file(service->parts.tokens, token->name)))
@@ -171,19 +177,75 @@ void service_token_create(void *context, uint64_t ticket, const struct token *to
                        FEATURE_LEVEL_NEEDED("A token that may cancel", 6, "0.5.0"));
         return;
     }
-    struct token_wait *wait = wait_new(service, ticket);
-    rc = create(wait, token, &error);
-    if (rc != 0) {
-        LOG_ERROR("node", "cannot create a token", FIELD_TEXT("error", error.text));
-        service_refuse(service, ticket, ERR_UNAVAILABLE, NULL,
-                       "cannot get random bytes for a token");
-        wait_free(wait);
+    struct token_wait *wait = make_secret(service, ticket, token);
+    if (wait == NULL)
         return;
-    }
     command_token_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(),
                                 &wait->token);
     proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, on_created, wait, ticket);
+}
+
+/* ---- Rotating ---- */
+
+/* Returns the cluster's token. Refuses the request and returns NULL if it cannot be changed. */
+static const struct token *find_for_change(struct service *service, uint64_t ticket,
+                                           struct slice name, const char *if_of_file)
+{
+    const struct token *token = token_book_named(service->parts.tokens, name);
+    int rc = service_change_check(service);
+    if (rc == 0 && token != NULL)
+        return token;
+    if (rc == 0 && token_book_of_file(service->parts.tokens, name) != NULL)
+        service_refuse(service, ticket, ERR_CONFLICT, NULL, if_of_file);
+    else
+        service_refuse(service, ticket, rc != 0 ? rc : ERR_NOT_FOUND, NULL, NULL);
+    return NULL;
+}
+
+static void on_rotated(void *context, uint64_t ticket, int code, uint64_t index,
+                       const struct command_result *result)
+{
+    struct token_wait *wait = context;
+    (void)ticket;
+    if (code != 0 || result->code != 0)
+        fail(wait, code != 0 ? code : result->code, NULL, NULL);
+    else
+        wait_for_members(wait, index);
+}
+
+void service_token_rotate(void *context, uint64_t ticket, struct slice name,
+                          uint32_t overlap_seconds)
+{
+    struct service *service = context;
+    const struct token *token =
+        find_for_change(service, ticket, name,
+                        "This token is in the node's --api-tokens-file, which has one secret for a "
+                        "name: revoke it there, and create it again with the same name.");
+    if (token == NULL)
+        return;
+    if (catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_ROTATION) {
+        service_refuse(service, ticket, service_level_code(service), NULL,
+                       FEATURE_LEVEL_NEEDED("Rotating a token", 6, "0.5.0"));
+        return;
+    }
+    if (service_valid_token(token) == NULL) {
+        service_refuse(service, ticket, ERR_NOT_FOUND, NULL, NULL);
+        return;
+    }
+    struct token_wait *wait = make_secret(service, ticket, token);
+    if (wait == NULL)
+        return;
+    uint64_t now_ms = clock_wall_ms();
+    struct command_token_rotate rotation = {
+        .token_id = token->id,
+        .until_ms = overlap_seconds == 0 ? 0 : now_ms + overlap_seconds * UINT64_C(1000)};
+    memcpy(rotation.digest, wait->token.digest, sizeof rotation.digest);
+    /* The answer shows the times of this rotation, and no digest. */
+    token_replace_secret(&wait->token, rotation.digest, now_ms, rotation.until_ms);
+    command_token_rotate_encode(proposer_begin(service->parts.proposer), now_ms, &rotation);
+    proposer_sign(service->parts.proposer, &service->author);
+    proposer_end(service->parts.proposer, on_rotated, wait, ticket);
 }
 
 /* ---- Revoking ---- */
@@ -205,20 +267,10 @@ static void on_revoked(void *context, uint64_t ticket, int code, uint64_t index,
 void service_token_revoke(void *context, uint64_t ticket, struct slice name)
 {
     struct service *service = context;
-    const struct token *token = token_book_named(service->parts.tokens, name);
-    int rc = service_change_check(service);
-    const char *detail = NULL;
-    if (rc == 0 && token == NULL) {
-        rc = ERR_NOT_FOUND;
-        if (token_book_of_file(service->parts.tokens, name)) {
-            rc = ERR_CONFLICT;
-            detail = "This token is in the node's --api-tokens-file: remove it there.";
-        }
-    }
-    if (rc != 0) {
-        service_refuse(service, ticket, rc, NULL, detail);
+    const struct token *token = find_for_change(
+        service, ticket, name, "This token is in the node's --api-tokens-file: remove it there.");
+    if (token == NULL)
         return;
-    }
     command_id_encode(proposer_begin(service->parts.proposer), COMMAND_TOKEN_REVOKE,
                       clock_wall_ms(), token->id);
     proposer_sign(service->parts.proposer, &service->author);

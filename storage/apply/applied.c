@@ -67,6 +67,8 @@ static int decode(struct slice body, struct arena *arena, struct applied *applie
         return command_records_decode(body, arena, &applied->erase);
     case COMMAND_TOKEN_CREATE:
         return decode_token(body, applied);
+    case COMMAND_TOKEN_ROTATE:
+        return command_token_rotate_decode(body, &applied->token_rotate);
     case COMMAND_LINK_FORGET:
         return link_key_decode(body, &applied->link_forget);
     case COMMAND_REPLAY_START:

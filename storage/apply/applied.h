@@ -36,6 +36,7 @@ struct applied {
         struct command_decision decision;           /* RETRY, DISCARD */
         struct command_decision_step decision_step; /* Their steps. */
         struct token token_create;                  /* With its id. */
+        struct command_token_rotate token_rotate;
         uint64_t clock_started_ms;
         struct link_key link_forget;
         struct command_replay_start replay_start;

@@ -67,6 +67,8 @@ static apply_function *find(uint8_t type)
         return apply_replay_cancel;
     case COMMAND_TOKEN_CREATE:
         return apply_token_create;
+    case COMMAND_TOKEN_ROTATE:
+        return apply_token_rotate;
     case COMMAND_TOKEN_REVOKE:
         return apply_token_revoke;
     case COMMAND_TRANSFER:

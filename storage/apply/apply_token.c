@@ -1,4 +1,4 @@
-/* Creates and revokes tokens. There are few of them and they change seldom, so each command scans
+/* Creates, rotates and revokes tokens. There are few of them and they change seldom, so each command scans
  * them all. */
 #include "storage/apply/apply.h"
 
@@ -70,6 +70,31 @@ int apply_token_create(struct store *store, const struct command *command,
     token_row_encode(machine_scratch(store), &token);
     return record_insert(&store->transaction, DATABASE_TOKEN, key_slice(&key),
                          encoder_slice(&store->scratch), error);
+}
+
+int apply_token_rotate(struct store *store, const struct command *command,
+                       struct command_result *result, struct error *error)
+{
+    struct command_token_rotate rotation;
+    struct token_scan tokens;
+    int rc = command_token_rotate_decode(command->body, &rotation);
+    if (rc != 0)
+        return command_error(error, rc, "token rotate");
+    rc = scan_tokens(store, slice_of(NULL, 0), rotation.token_id, &tokens, error);
+    if (rc != 0)
+        return rc;
+    if (!tokens.there)
+        result->code = ERR_NOT_FOUND;
+    else if (tokens.found.rotations == UINT32_MAX)
+        result->code = ERR_INVALID;
+    if (result->code != 0)
+        return 0;
+    result->id = rotation.token_id;
+    token_replace_secret(&tokens.found, rotation.digest, command->time_ms, rotation.until_ms);
+    struct key key = key_of_u32(rotation.token_id);
+    token_row_encode(machine_scratch(store), &tokens.found);
+    return record_put(&store->transaction, DATABASE_TOKEN, key_slice(&key),
+                      encoder_slice(&store->scratch), error);
 }
 
 /* The last admin token cannot be revoked while others exist, because nobody could manage those. One that expires does not count. */

@@ -134,6 +134,8 @@ static int snapshot_token(struct store *store, const struct change_subject *subj
     if (rc != 0)
         return record_error(error, rc, DATABASE_TOKEN, key_slice(&key));
     memset(token.digest, 0, sizeof token.digest);
+    for (unsigned i = 0; i < TOKEN_OLD_SECRETS; i++)
+        memset(token.old[i].digest, 0, sizeof token.old[i].digest);
     snapshot->name = arena_copy(&store->arena, token.name);
     token_row_encode(out, &token);
     return 0;

@@ -59,10 +59,11 @@
     X(AUDIT_CLUSTER_REMOVE, 19, "cluster.remove", AUDIT_OF_MEMBER, COMMAND_MEMBER_REMOVE, 0)       \
     X(AUDIT_LINK_FORGET, 20, "topic.forget-link", AUDIT_OF_TOPIC, COMMAND_LINK_FORGET, 0)          \
     X(AUDIT_MESSAGE_CANCEL, 21, "message.cancel", AUDIT_OF_TOPIC, COMMAND_CANCEL, 0)               \
-    X(AUDIT_MESSAGE_ERASE, 22, "message.erase", AUDIT_OF_TOPIC, COMMAND_ERASE, 0)
+    X(AUDIT_MESSAGE_ERASE, 22, "message.erase", AUDIT_OF_TOPIC, COMMAND_ERASE, 0)                  \
+    X(AUDIT_TOKEN_ROTATE, 23, "token.rotate", AUDIT_OF_TOKEN, COMMAND_TOKEN_ROTATE, 0)
 #define AUDIT_ACTION_VALUE(name, number, ...) name = (number),
 enum audit_action { AUDIT_ACTIONS(AUDIT_ACTION_VALUE) };
-enum { AUDIT_ACTION_LAST = AUDIT_MESSAGE_ERASE };
+enum { AUDIT_ACTION_LAST = AUDIT_TOKEN_ROTATE };
 const char *audit_action_text(enum audit_action action);
 /* Returns whether its rows have a number of messages in place of snapshots. */
 static inline bool audit_action_counts(enum audit_action action)

@@ -72,6 +72,7 @@ enum command_type {
     COMMAND_TRANSFER = 52,
     COMMAND_MEMBER_ADD = 53,
     COMMAND_MEMBER_REMOVE = 54,
+    COMMAND_TOKEN_ROTATE = 55,
     COMMAND_LEVEL = 60, /* Raises the feature level: feature_level.h. */
     /* Removes the keys of recovered messages that their host no longer lists. */
     COMMAND_RECOVERY_FORGET = 61,
@@ -240,6 +241,16 @@ void command_token_create_encode(struct encoder *out, uint64_t time_ms, const st
 void token_serialize(struct serializer *s, struct token *token, bool stored);
 /* Borrows from `body`; id and created_ms are 0. */
 int command_token_create_decode(struct slice body, struct token *ret);
+
+/* For token_replace_secret(), with the command's time. Errors: ERR_NOT_FOUND. */
+struct command_token_rotate {
+    uint32_t token_id;
+    uint8_t digest[TOKEN_DIGEST_SIZE];
+    uint64_t until_ms;
+};
+void command_token_rotate_encode(struct encoder *out, uint64_t time_ms,
+                                 const struct command_token_rotate *rotation);
+int command_token_rotate_decode(struct slice body, struct command_token_rotate *ret);
 
 struct command_transfer {
     uint32_t from; /* Node ids; 0: any. MEMBER_ADD, MEMBER_REMOVE: none. */

@@ -59,8 +59,21 @@ DEFINE_DECODER(command_id_decode, uint32_t, serialize_u32)
 
 /* ---- Tokens ---- */
 
+static void rotations_serialize(struct serializer *s, struct token *token)
+{
+    serialize_u32(s, &token->rotations);
+    serialize_check(s, token->rotations != 0);
+    serialize_u64(s, &token->rotated_ms);
+    for (struct old_secret *old = token->old; old < token->old + TOKEN_OLD_SECRETS; old++) {
+        serialize_fixed(s, old->digest, sizeof old->digest);
+        serialize_u32(s, &old->rotations);
+        serialize_u64(s, &old->until_ms);
+    }
+}
+
 void token_serialize(struct serializer *s, struct token *token, bool stored)
 {
+    bool rotated = token->rotations != 0;
     serialize_enum(s, &token->role, ROLE_LAST);
     serialize_check_known(s, token->role >= ROLE_PUBLISH);
     if (stored)
@@ -68,15 +81,17 @@ void token_serialize(struct serializer *s, struct token *token, bool stored)
     serialize_fixed(s, token->digest, sizeof token->digest);
     serialize_string(s, &token->name);
     serialize_string(s, &token->topics);
-    if (!serialize_has_more(s, token->expires_ms != 0 || token->may_cancel))
+    if (!serialize_has_more(s, token->expires_ms != 0 || token->may_cancel || rotated))
         return;
     serialize_u64(s, &token->expires_ms);
-    if (!serialize_has_more(s, token->may_cancel)) {
+    if (!serialize_has_more(s, token->may_cancel || rotated)) {
         serialize_check(s, token->expires_ms != 0);
         return;
     }
-    SERIALIZE_FLAGS(s, &token->may_cancel);
-    serialize_check(s, token->may_cancel);
+    SERIALIZE_FLAGS(s, &token->may_cancel, &rotated);
+    serialize_check(s, rotated ? stored : token->may_cancel);
+    if (rotated)
+        rotations_serialize(s, token);
 }
 
 static void token_create_serialize(struct serializer *s, struct token *token)
@@ -86,6 +101,16 @@ static void token_create_serialize(struct serializer *s, struct token *token)
 DEFINE_COMMAND_ENCODER(command_token_create_encode, COMMAND_TOKEN_CREATE, struct token,
                        token_create_serialize)
 DEFINE_DECODER(command_token_create_decode, struct token, token_create_serialize)
+
+static void token_rotate_serialize(struct serializer *s, struct command_token_rotate *rotation)
+{
+    serialize_u32(s, &rotation->token_id);
+    serialize_fixed(s, rotation->digest, sizeof rotation->digest);
+    serialize_u64(s, &rotation->until_ms);
+}
+DEFINE_COMMAND_ENCODER(command_token_rotate_encode, COMMAND_TOKEN_ROTATE,
+                       struct command_token_rotate, token_rotate_serialize)
+DEFINE_DECODER(command_token_rotate_decode, struct command_token_rotate, token_rotate_serialize)
 
 /* ---- Topics and publishers ---- */
 

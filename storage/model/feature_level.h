@@ -34,7 +34,7 @@
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor;
  *                     origin ids, marks by name, replays for a centre; more links and tokens;
- *                     pull:// targets; the method of publishers
+ *                     pull:// targets; the method of publishers; rotating tokens
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -93,6 +93,7 @@ enum {
     FEATURE_LEVEL_REPLAY_AHEAD = 6,
     FEATURE_LEVEL_ORIGINS = 6,
     FEATURE_LEVEL_MANY_SITES = 6,
+    FEATURE_LEVEL_ROTATION = 6,
     FEATURE_LEVEL_PULL = 6,
     FEATURE_LEVEL_KNOWN = 6, /* The newest that this program supports. */
     /* Lower formats were never released. */

@@ -174,6 +174,38 @@ bool token_name_is_valid(struct slice name)
     return is_plain(name, BOUND_TOKEN_NAME, "._-");
 }
 
+void token_replace_secret(struct token *token, const uint8_t digest[TOKEN_DIGEST_SIZE],
+                          uint64_t now_ms, uint64_t until_ms)
+{
+    struct old_secret kept[TOKEN_OLD_SECRETS] = {0};
+    unsigned count = 0;
+    if (until_ms > now_ms) {
+        for (unsigned i = 0; i < TOKEN_OLD_SECRETS && count + 1 < TOKEN_OLD_SECRETS; i++) {
+            if (token->old[i].until_ms <= now_ms)
+                continue;
+            kept[count] = token->old[i];
+            if (kept[count].until_ms > until_ms)
+                kept[count].until_ms = until_ms;
+            count++;
+        }
+        kept[count] = (struct old_secret){.rotations = token->rotations, .until_ms = until_ms};
+        memcpy(kept[count].digest, token->digest, TOKEN_DIGEST_SIZE);
+    }
+    memcpy(token->old, kept, sizeof kept);
+    memcpy(token->digest, digest, TOKEN_DIGEST_SIZE);
+    token->rotations++;
+    token->rotated_ms = now_ms;
+}
+
+uint64_t token_overlap_ms(const struct token *token)
+{
+    uint64_t last_ms = 0;
+    for (unsigned i = 0; i < TOKEN_OLD_SECRETS; i++)
+        if (token->old[i].until_ms > last_ms)
+            last_ms = token->old[i].until_ms;
+    return token_has_expired(token, last_ms) ? token->expires_ms : last_ms;
+}
+
 const char *token_fault(const struct token *token, const char **ret_field)
 {
     *ret_field = "name";

@@ -473,7 +473,12 @@ bool role_find(struct slice text, enum role *ret_role);
 /* An API token. Only the SHA-256 digest of its 256 random bits is stored. Such a value cannot be
  * guessed or found in a table, so it needs neither a salt nor a slow hash; those are for
  * passwords. */
-enum { TOKEN_DIGEST_SIZE = 32 };
+enum { TOKEN_DIGEST_SIZE = 32, TOKEN_OLD_SECRETS = 2 };
+struct old_secret {
+    uint8_t digest[TOKEN_DIGEST_SIZE];
+    uint32_t rotations; /* Those of its token while it was the current one. */
+    uint64_t until_ms;  /* It works until then; 0: there is none. */
+};
 struct token {
     uint32_t id; /* 0: the token is in a node's file, not in the store. */
     struct slice name;
@@ -483,11 +488,20 @@ struct token {
     uint64_t created_ms;
     uint64_t expires_ms; /* 0: never. */
     bool may_cancel;     /* For ROLE_PUBLISH: it may cancel scheduled messages by their key. */
+    uint32_t rotations;
+    uint64_t rotated_ms;
+    struct old_secret old[TOKEN_OLD_SECRETS]; /* Oldest first. */
 };
 static inline bool token_has_expired(const struct token *token, uint64_t now_ms)
 {
     return token->expires_ms != 0 && token->expires_ms <= now_ms;
 }
+/* Replaces the secret. No earlier one works beyond `until_ms`. If there are too many, the oldest
+ * stays: a user who gets no answer rotates again, and clients know none of the newer secrets. */
+void token_replace_secret(struct token *token, const uint8_t digest[TOKEN_DIGEST_SIZE],
+                          uint64_t now_ms, uint64_t until_ms);
+/* Returns when the last of its old secrets ends; 0: it has none. */
+uint64_t token_overlap_ms(const struct token *token);
 /* Returns whether the name matches [A-Za-z0-9._-]{1,64}. */
 bool token_name_is_valid(struct slice name);
 /* Validates a token from any source. Returns NULL, or what is wrong with the field in

@@ -426,5 +426,5 @@ def test_a_customers_tests_end_whatever_they_wait_for(node, new_receiver):
 def test_the_list_of_tokens_shows_who_may_cancel(admin):
     new_token(admin, "canceller", "publish", may_cancel=True)
     title, *rows = command(admin, "token", "list").stdout.splitlines()
-    last = {row.split()[0]: row.split()[-1] for row in rows}
-    assert title.endswith("MAY CANCEL") and last["canceller"] != last["boss"]
+    last = {row.split()[0]: row.split()[-2] for row in rows}
+    assert "MAY CANCEL" in title and last["canceller"] != last["boss"]

@@ -100,6 +100,7 @@ def test_nothing_new_begins_while_it_is_held(new_node, new_receiver, tmp_path):
         ("POST", "/api/tokens", {"name": "c", "role": "publish", "may_cancel": True}),
         ("POST", f"/api/publishers/{kept}/replay", {"state": "filtered", "apply_filter": True}),
         ("PATCH", f"/api/publishers/{kept}", {"method": "PUT"}),
+        ("POST", f"/api/tokens/{node.get('/api/tokens').json()['data'][0]['name']}/rotate", {}),
         ("POST", "/api/topics/orders/cancel", {"key": "k"}),
         ("POST", "/api/topics/orders/erase", {"key": "k"}),
         ("DELETE", f"/api/messages/{failed}", None),

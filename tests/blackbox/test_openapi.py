@@ -42,6 +42,7 @@ LAST = [
     "deleteTopic",
     "transferLeadership",
     "createToken",  # From then on each request needs it.
+    "rotateToken",
     "revokeToken",
 ]
 # Statuses of examples that are not 2xx, with what makes them right.

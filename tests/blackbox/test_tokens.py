@@ -503,8 +503,8 @@ def test_the_command_on_a_running_cluster(node):
     app = done.stdout.split()[-1]
     done = run_program("token", "list", url, env=env)
     assert [line.split() for line in done.stdout.splitlines()[1:]] == [
-        ["boss", "admin", "*", "-", "no"],
-        ["app", "publish", "a,b", "-", "no"],
+        ["boss", "admin", "*", "-", "no", "-"],
+        ["app", "publish", "a,b", "-", "no", "-"],
     ]
     done = run_program("token", "list", url, f"--token={app}")
     assert done.returncode == 1

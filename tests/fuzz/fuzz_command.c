@@ -183,6 +183,7 @@ static bool again_chore(struct encoder *out, const struct command *from)
 static bool again_access(struct encoder *out, const struct command *from)
 {
     struct token token;
+    struct command_token_rotate rotation;
     struct command_transfer transfer;
     struct command_level level;
     struct command_recovery_forget forget;
@@ -197,6 +198,9 @@ static bool again_access(struct encoder *out, const struct command *from)
     case COMMAND_TOKEN_CREATE:
         AGAIN(command_token_create_decode(from->body, &token),
               command_token_create_encode(out, from->time_ms, &token));
+    case COMMAND_TOKEN_ROTATE:
+        AGAIN(command_token_rotate_decode(from->body, &rotation),
+              command_token_rotate_encode(out, from->time_ms, &rotation));
     case COMMAND_TOKEN_REVOKE:
         AGAIN(command_id_decode(from->body, &id),
               command_id_encode(out, COMMAND_TOKEN_REVOKE, from->time_ms, id));
@@ -237,6 +241,7 @@ static bool again(struct encoder *out, struct arena *arena, const struct command
     case COMMAND_REPLAY_CANCEL:
         return again_replay(out, arena, from);
     case COMMAND_TOKEN_CREATE:
+    case COMMAND_TOKEN_ROTATE:
     case COMMAND_TOKEN_REVOKE:
     case COMMAND_TRANSFER:
     case COMMAND_MEMBER_ADD:

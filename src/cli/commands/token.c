@@ -1,4 +1,5 @@
-/* `postoffice token` creates, lists and revokes tokens, in a node's file or in a running cluster.
+/* `postoffice token` creates, lists and revokes tokens, in a node's file or in a running cluster,
+ * and rotates those of a cluster.
  *
  * A node reloads its file within seconds; the cluster's tokens apply at once. A new token is
  * printed once, as the last word of the output, and only its digest is stored. */
@@ -131,6 +132,7 @@ static const struct grid_column columns[] = {
     {"TOPICS", "topics", VALUE_LIMIT, 1},
     {"EXPIRES (UTC)", "expires_at", VALUE_TIME, 2},
     {"MAY CANCEL", "may_cancel", VALUE_WORD, 3},
+    {"OVERLAP ENDS (UTC)", "overlap_ends_at", VALUE_TIME, 1},
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
@@ -157,6 +159,46 @@ static const struct subcommand command_list = {
     .example = "postoffice token list",
     .uses_api = true,
     .run = list,
+};
+
+/* ---- rotate ---- */
+
+static void show_rotated(const struct invocation *invocation, const json_t *data)
+{
+    const char *until = json_string_value(json_object_get(data, "overlap_ends_at"));
+    printf("token %s has a new secret; the old one %s%s. It is shown only once:\n%s\n",
+           argument_at(invocation, 0), until != NULL ? "works until " : "no longer works",
+           until != NULL ? until : "", json_text_of(data, "token"));
+}
+
+static int rotate(struct invocation *invocation)
+{
+    struct encoder path = {0};
+    path_add(&path, "/api/tokens/", argument_at(invocation, 0), "/rotate");
+    return client_ask(invocation, "POST", &path, flag_body(invocation), show_rotated);
+}
+
+static const struct flag rotate_flags[] = {
+    {.name = "overlap",
+     .kind = FLAG_NUMBER,
+     .value = "SECONDS",
+     .place = PLACE_BODY,
+     .member = "overlap_seconds",
+     .help = "how long the old secret still works; 0 ends it at once (default: 1d)"},
+    {.name = NULL},
+};
+
+static const struct subcommand command_rotate = {
+    .name = "rotate",
+    .summary = "give a token of the cluster a new secret, and print it",
+    .detail = "Name, role, topics and expiry stay. A token of a file cannot be rotated: revoke it, "
+              "and create it again with the same name.",
+    .arguments = "NAME",
+    .flags = rotate_flags,
+    .example = "postoffice token rotate shop --overlap 1h",
+    .uses_api = true,
+    .list_command = list_tokens_command,
+    .run = rotate,
 };
 
 /* ---- revoke ---- */
@@ -208,11 +250,11 @@ static const struct subcommand command_revoke = {
     .run = revoke,
 };
 
-static const struct subcommand *const children[] = {&command_create, &command_list, &command_revoke,
-                                                    NULL};
+static const struct subcommand *const children[] = {&command_create, &command_list, &command_rotate,
+                                                    &command_revoke, NULL};
 
 const struct subcommand command_token = {
     .name = "token",
-    .summary = "create, list and revoke tokens of the API",
+    .summary = "create, list, rotate and revoke tokens of the API",
     .children = children,
 };

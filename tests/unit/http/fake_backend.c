@@ -683,6 +683,13 @@ static void on_token_list(void *context, uint64_t ticket, enum backend_consisten
     answer(context, ticket, (struct backend_result){0});
 }
 
+static void on_token_rotate(void *context, uint64_t ticket, struct slice name,
+                            uint32_t overlap_seconds)
+{
+    (void)overlap_seconds;
+    on_token_create(context, ticket, &(struct token){.name = name, .role = ROLE_READ});
+}
+
 static void on_token_revoke(void *context, uint64_t ticket, struct slice name)
 {
     NOTE((struct fake_backend *)context, "revoke %.*s\n", (int)name.length, name.data);
@@ -874,6 +881,7 @@ struct backend fake_backend(struct fake_backend *fake)
         .transfer = on_transfer,
         .token_create = on_token_create,
         .token_list = on_token_list,
+        .token_rotate = on_token_rotate,
         .token_revoke = on_token_revoke,
         .audit_list = on_audit_list,
         .history_list = on_history_list,

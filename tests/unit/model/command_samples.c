@@ -310,6 +310,12 @@ static void append_token_create(struct encoder *out)
     command_token_create_encode(out, 1, &token);
 }
 
+static void append_token_rotate(struct encoder *out)
+{
+    const struct command_token_rotate rotation = {.token_id = 5, .digest = {6}, .until_ms = 7};
+    command_token_rotate_encode(out, 1, &rotation);
+}
+
 static void append_token_revoke(struct encoder *out)
 {
     command_id_encode(out, COMMAND_TOKEN_REVOKE, 1, 5);
@@ -427,6 +433,7 @@ void encode_sample(struct encoder *out, enum sample sample)
         [SAMPLE_MEMBER_REMOVE] = append_member_remove,
         [SAMPLE_CANCEL] = append_cancel,
         [SAMPLE_ERASE] = append_erase,
+        [SAMPLE_TOKEN_ROTATE] = append_token_rotate,
     };
     encoders[sample](out);
 }
@@ -535,6 +542,8 @@ int decode_body(const struct command *command, struct arena *arena)
         return command_id_decode(command->body, &a);
     case COMMAND_TOKEN_CREATE:
         return command_token_create_decode(command->body, &token);
+    case COMMAND_TOKEN_ROTATE:
+        return command_token_rotate_decode(command->body, &(struct command_token_rotate){0});
     case COMMAND_TOKEN_REVOKE:
         return command_id_decode(command->body, &a);
     case COMMAND_TRANSFER:

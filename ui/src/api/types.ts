@@ -948,6 +948,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/tokens/{name}/rotate": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example root */
+                name: string;
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give a token a new secret
+         * @description Name, role, topics and expiry stay. A token of a node's file gets 409.
+         */
+        post: operations["rotateToken"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/audit": {
         parameters: {
             query?: never;
@@ -2048,6 +2071,10 @@ export interface components {
             node: number;
             version: string;
         };
+        TokenRotation: {
+            /** @description No earlier secret works for longer than this; 0 ends them at once. Default: 86400. */
+            overlap_seconds?: number | null;
+        };
         Token: {
             name: string;
             /** @enum {unknown} */
@@ -2061,6 +2088,16 @@ export interface components {
              * @description null: never.
              */
             expires_at: string | null;
+            /**
+             * Format: date-time
+             * @description null: never.
+             */
+            rotated_at?: string | null;
+            /**
+             * Format: date-time
+             * @description An earlier secret works until then; null: none does.
+             */
+            overlap_ends_at?: string | null;
             /** Format: date-time */
             created_at: string;
         };
@@ -2077,6 +2114,16 @@ export interface components {
              * @description null: never.
              */
             expires_at: string | null;
+            /**
+             * Format: date-time
+             * @description null: never.
+             */
+            rotated_at?: string | null;
+            /**
+             * Format: date-time
+             * @description An earlier secret works until then; null: none does.
+             */
+            overlap_ends_at?: string | null;
             /** Format: date-time */
             created_at: string;
             token: string;
@@ -4982,6 +5029,51 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+            504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    rotateToken: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example root */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "overlap_seconds": 3600
+                 *     }
+                 */
+                "application/json": components["schemas"]["TokenRotation"];
+            };
+        };
+        responses: {
+            /** @description The token. Only this answer has the new secret. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["TokenMade"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];

@@ -103,7 +103,7 @@ export function SignInAgain() {
                 <p>Each request needs a token now. What you typed is still there.</p>
             ) : (
                 <p>
-                    Your token has expired or was revoked, or you signed in a week ago. What you typed is still there
+                    Your token has expired or was revoked or rotated, or you signed in a week ago. What you typed is still there
                     if you sign in as <bdi>{name}</bdi>.
                 </p>
             )}

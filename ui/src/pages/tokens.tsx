@@ -159,6 +159,53 @@ function New(props: { onMade: () => void; onClose: () => void }) {
     )
 }
 
+const overlaps: [number, string][] = [
+    [0, 'at once: it has leaked'],
+    [3600, 'in an hour'],
+    [86_400, 'in a day'],
+    [7 * 86_400, 'in a week'],
+]
+
+function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }) {
+    const { name } = props.token
+    const [seconds, setSeconds] = useState(86_400)
+    return (
+        <ActionDialog
+            title={`Rotate ${name}?`}
+            onClose={props.onClose}
+            button="Rotate"
+            action={async () => {
+                const isOwn = session.value?.name === name
+                const made = await ask<Made>(`api/tokens/${encodeURIComponent(name)}/rotate`, {
+                    method: 'POST',
+                    body: { overlap_seconds: seconds },
+                })
+                newToken.value = made
+                // A session ends with the secret that began it.
+                if (isOwn) await signIn(made.token).catch(() => undefined)
+                props.onDone()
+            }}
+        >
+            <p>It gets a new secret, which is shown once. Its name, role, topics and expiry stay.</p>
+            <Field label="The old secret stops working">
+                <select
+                    class="field"
+                    value={seconds}
+                    onChange={(event) => {
+                        setSeconds(Number(event.currentTarget.value))
+                    }}
+                >
+                    {overlaps.map(([value, words]) => (
+                        <option key={value} value={value}>
+                            {words}
+                        </option>
+                    ))}
+                </select>
+            </Field>
+        </ActionDialog>
+    )
+}
+
 function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }) {
     const { token } = props
     return (
@@ -184,6 +231,7 @@ function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }
 
 export function Tokens() {
     const [making, setMaking] = useState(false)
+    const [rotating, setRotating] = useState<Token | undefined>()
     const [revoking, setRevoking] = useState<Token | undefined>()
     const tokens = useResource<Page<Token>>('api/tokens', { limit: Infinity })
     return (
@@ -226,7 +274,7 @@ export function Tokens() {
                                         Expires
                                     </th>
                                     <th scope="col">
-                                        <span class="hidden">Revoke</span>
+                                        <span class="hidden">Actions</span>
                                     </th>
                                 </tr>
                             </thead>
@@ -237,6 +285,12 @@ export function Tokens() {
                                             <b>
                                                 <bdi>{token.name}</bdi>
                                             </b>
+                                            {token.overlap_ends_at == null ? null : (
+                                                <small class="soft">
+                                                    {' '}
+                                                    The old secret ends <Time at={token.overlap_ends_at} />
+                                                </small>
+                                            )}
                                         </td>
                                         <td data-name="Role">
                                             {token.role}
@@ -252,6 +306,16 @@ export function Tokens() {
                                             {token.expires_at == null ? 'never' : <Time at={token.expires_at} />}
                                         </td>
                                         <td class="number">
+                                            <button
+                                                type="button"
+                                                class="plain"
+                                                aria-label={`Rotate ${token.name}`}
+                                                onClick={() => {
+                                                    setRotating(token)
+                                                }}
+                                            >
+                                                Rotate…
+                                            </button>{' '}
                                             <button
                                                 type="button"
                                                 class="plain"
@@ -281,6 +345,18 @@ export function Tokens() {
                     }}
                 />
             ) : null}
+            {rotating === undefined ? null : (
+                <Rotate
+                    token={rotating}
+                    onClose={() => {
+                        setRotating(undefined)
+                    }}
+                    onDone={() => {
+                        setRotating(undefined)
+                        void tokens.refresh()
+                    }}
+                />
+            )}
             {revoking === undefined ? null : (
                 <Revoke
                     token={revoking}

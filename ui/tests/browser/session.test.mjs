@@ -54,6 +54,19 @@ test('the first token is shown, and signs in who made it', async (t) => {
     await says(page, 'root may admin')
     cluster.token = secret
     assert.equal((await cluster.api('GET', '/api/tokens')).data.length, 1)
+
+    // Who rotates their own token stays signed in, with or without an overlap.
+    for (const ends of ['in an hour', 'at once: it has leaked']) {
+        await press(page, 'Rotate root')
+        await page.getByLabel('The old secret stops working').selectOption({ label: ends })
+        await press(page, 'Rotate')
+        cluster.token = await page.getByRole('dialog', { name: 'The token of root' }).locator('pre').innerText()
+        await settled(page)
+        await press(page, 'I have it')
+        await page.getByText('The old secret ends').waitFor({ state: ends === 'in an hour' ? 'visible' : 'detached' })
+        await says(page, 'root may admin')
+    }
+    assert.equal((await cluster.api('GET', '/api/tokens')).data[0].overlap_ends_at, null)
 })
 
 test('the first token is shown even if it can’t sign in', async (t) => {

@@ -111,6 +111,58 @@ static void test_tokens_come_and_go(void **state)
     scene_end(&scene);
 }
 
+static int rotate(struct scene *scene, uint32_t id, uint8_t digest, uint64_t now_ms,
+                  uint64_t until_ms)
+{
+    const struct command_token_rotate rotation = {
+        .token_id = id, .digest = {digest}, .until_ms = until_ms};
+    command_token_rotate_encode(&scene->entry, now_ms, &rotation);
+    return change(scene, "boss").code;
+}
+
+/* Expects the stored secrets of the first token as "DIGEST<UNTIL", the current one last. */
+static void expect_secrets(struct scene *scene, const char *expected)
+{
+    struct view *view;
+    struct error error;
+    struct token *token;
+    struct encoder text = {0};
+    uint32_t count;
+    fixture_commit(&scene->fixture);
+    expect_ok(view_begin(scene->fixture.store, &view, &error), &error);
+    expect_ok(query_tokens(view, 0, 1, &scene->fixture.arena, &token, &count, &error), &error);
+    view_end(view);
+    for (unsigned i = 0; i < TOKEN_OLD_SECRETS && token->old[i].until_ms != 0; i++)
+        encoder_print(&text, "%u<%u ", token->old[i].digest[0], (unsigned)token->old[i].until_ms);
+    encoder_decimal(&text, token->digest[0]);
+    assert_string_equal(encoder_text(&text), expected);
+    encoder_close(&text);
+}
+
+static void test_a_rotation_never_prolongs_an_old_secret(void **state)
+{
+    struct scene scene;
+    (void)state;
+    scene_begin(&scene);
+    make_token(&scene, "boss", ROLE_ADMIN);
+    assert_int_equal(rotate(&scene, 2, 1, 3000, 0), ERR_NOT_FOUND);
+    assert_int_equal(rotate(&scene, 1, 1, 3000, 5000), 0);
+    expect_secrets(&scene, "0<5000 1");
+    rotate(&scene, 1, 2, 3100, 9000);
+    expect_secrets(&scene, "0<5000 1<9000 2");
+    rotate(&scene, 1, 3, 3200, 4000);
+    expect_secrets(&scene, "0<4000 2<4000 3");
+    rotate(&scene, 1, 4, 4000, 6000);
+    expect_secrets(&scene, "3<6000 4");
+    const struct token *audited =
+        &newest(&scene, "boss", "token.rotate", "token/boss")->after.token;
+    assert_int_equal(audited->old[0].until_ms, 6000);
+    assert_int_equal(audited->digest[0] | audited->old[0].digest[0], 0);
+    rotate(&scene, 1, 5, 4100, 0);
+    expect_secrets(&scene, "5");
+    scene_end(&scene);
+}
+
 static void test_the_last_admin_goes_last(void **state)
 {
     struct scene scene;
@@ -474,6 +526,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tokens_come_and_go),
+        cmocka_unit_test(test_a_rotation_never_prolongs_an_old_secret),
         cmocka_unit_test(test_the_last_admin_goes_last),
         cmocka_unit_test(test_an_admin_that_expires_replaces_no_other),
         cmocka_unit_test(test_tokens_are_bounded),
