@@ -98,6 +98,27 @@ def test_search_hands_on_every_filter(shared, name):
         assert flag in done.stderr, done
 
 
+def test_a_duration_is_a_time_that_long_ago(shared, name, new_receiver):
+    """Each flag for a past time: all of this happened within the last day, and after 1970."""
+    shared.topic(name)
+    publisher = shared.publisher(new_receiver(ok).url, topic=name)["id"]
+    shared.wait_state(shared.publish(1, topic=name)["id"], "delivered")
+
+    def finds(*arguments):
+        answer = json.loads(good(run_at(shared)(*arguments, "--json")))["data"]
+        return bool(answer["matched"] if isinstance(answer, dict) else answer)
+
+    for command, since, until in (
+        (("search", "-t", name), "--received-from", "--received-to"),
+        (("search", "-t", name), "--processed-from", "--processed-to"),
+        (("history", "-t", name), "--from", "--to"),
+        (("replay", "start", publisher, "--dry-run"), "--from", "--to"),
+    ):
+        for ago in ("1d", "23h30m", "9999w"):
+            assert finds(*command, since, ago), (command, ago)
+            assert not finds(*command, until, ago), (command, ago)
+
+
 # ---- message, explain ----
 
 

@@ -1,11 +1,12 @@
 /* invocation.h - the parsed command line of one call.
  *
  * Flags are looked up by name. A name that the command does not describe is a bug and asserts. All
- * text lives as long as argv. Thread: main. */
+ * text lives as long as argv and the invocation. Thread: main. */
 #ifndef POSTOFFICE_CLI_INVOCATION_H
 #define POSTOFFICE_CLI_INVOCATION_H
 
 #include "base/codec.h"
+#include "base/json_write.h"
 #include "src/definitions/json_tree.h"
 #include "subcommand.h"
 
@@ -19,6 +20,8 @@ struct invocation_value {
     const struct flag *flag;
     const char *text; /* NULL for a switch. */
     uint64_t number;  /* The value of a FLAG_NUMBER. */
+    /* Holds `text` if a duration was given for a time. */
+    char time[TIME_TEXT_SIZE];
 };
 
 struct invocation {

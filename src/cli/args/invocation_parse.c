@@ -1,6 +1,7 @@
 /* Parses the command line with argp, from the tables of subcommand.h. */
 #include "invocation.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/process_exit.h"
 #include "base/quantity.h"
@@ -148,6 +149,7 @@ static const char *expected(const struct flag *flag, const char *text)
     case FLAG_SWITCH:
     case FLAG_TEXT:
     case FLAG_LIST:
+    case FLAG_TIME:
     case FLAG_ID_OR_TIME:
     case FLAG_FILE:
     case FLAG_FOLDER:
@@ -155,6 +157,15 @@ static const char *expected(const struct flag *flag, const char *text)
         break;
     }
     return NULL;
+}
+
+/* Replaces a duration by the time that long ago: once, so that all pages of a list mean the same. */
+static void take_time(struct invocation_value *value)
+{
+    uint64_t seconds, now_ms = clock_wall_ms();
+    if (is_number(value->text) || !quantity_parse(value->text, QUANTITY_SECONDS, &seconds))
+        return;
+    value->text = time_text(seconds < now_ms / 1000 ? now_ms - seconds * 1000 : 1, value->time);
 }
 
 static void take_flag(struct parse *parse, unsigned index, const char *text)
@@ -172,6 +183,8 @@ static void take_flag(struct parse *parse, unsigned index, const char *text)
     *value = (struct invocation_value){.flag = flag, .text = text};
     if (flag->kind == FLAG_NUMBER)
         take_number(flag, text, &value->number);
+    if (flag->kind == FLAG_TIME || flag->kind == FLAG_ID_OR_TIME)
+        take_time(value);
 }
 
 /* Returns the placeholder of the argument at this index, or an empty slice. */

@@ -23,7 +23,8 @@ enum flag_kind {
     /* A whole number, whose range the node checks. It may have a unit if `value` names one
      * (base/quantity.h). */
     FLAG_NUMBER,
-    FLAG_ID_OR_TIME, /* Sent as a number if it is one, else as a string. */
+    FLAG_TIME,       /* A time, which the node checks, or how long ago it was: 1h. */
+    FLAG_ID_OR_TIME, /* Sent as a number if it is one, else like FLAG_TIME. */
     FLAG_JSON,       /* A JSON value. */
     FLAG_PAIR,       /* NAME=VALUE; all pairs form an object. */
     FLAG_LIST,       /* A string; all of them form a list. */
