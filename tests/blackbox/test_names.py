@@ -341,7 +341,7 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     with_token = customer.publisher(f"{outside.url}/oauth", **oauth)["id"]
     for each in (made, moved, with_token):
         error = wait_until(lambda: vendor.publisher_state(each)["last_error"], "it is refused")
-        assert "--customer-allow" in error["text"]
+        assert "not a public address" in error["text"] and "--" not in error["text"]
     for literal in ({"target": internal.url}, {**oauth, "oauth_token_url": internal.url}):
         assert patch(customer, made, **literal).status == 400
     vendor.wait_backlog(customer.publisher(outside.url)["id"])

@@ -15,7 +15,7 @@ import { leaderless, lostSince, stream } from './state/connection.ts'
 import { heldUp, useHealth, useLongestWaiting } from './state/overall.ts'
 import { useResource } from './state/resource.ts'
 import { arrivals, go, here, title } from './state/route.ts'
-import { isCustomer, may, seesAll, session, signOut, type Role } from './state/session.ts'
+import { isCustomer, may, seesAll, session, signOut, term, type Role } from './state/session.ts'
 import { leave } from './state/unsaved.ts'
 import { age } from './words/duration.ts'
 import { count, counted } from './words/number.ts'
@@ -41,7 +41,7 @@ function Entries(props: { entries: Entry[] }) {
                             href={entry.path === '' ? './' : entry.path}
                             aria-current={first === entry.path ? 'page' : undefined}
                         >
-                            {entry.name}
+                            {term(entry.name)}
                             {entry.counted === undefined || entry.counted === 0 ? null : (
                                 <small class="soft">{count(entry.counted)}</small>
                             )}
@@ -244,7 +244,7 @@ function HeldUp() {
             <a href="./">
                 <b>
                     {many ? 'More than ' : ''}
-                    {counted(held.length, 'publisher')} {held.length === 1 ? 'is' : 'are'} held up
+                    {term(counted(held.length, 'publisher'))} {held.length === 1 ? 'is' : 'are'} held up
                 </b>
             </a>
             {Number.isNaN(since) ? null : (
@@ -264,7 +264,7 @@ function Undecided() {
             {' '}
             <Mark shape="diamond" tone="doubt" />
             <a href="dead">
-                <b>Decide on {counted(ambiguous, 'ambiguous delivery', 'ambiguous deliveries')}</b>
+                <b>Decide on {term(counted(ambiguous, 'ambiguous delivery', 'ambiguous deliveries'))}</b>
             </a>
         </span>
     )

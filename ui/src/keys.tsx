@@ -4,7 +4,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import { Dialog } from './parts/dialog.tsx'
 import { isForPage, keysAreOn, switchKeys } from './state/keys.ts'
 import { go } from './state/route.ts'
-import { seesAll } from './state/session.ts'
+import { seesAll, term } from './state/session.ts'
 
 const pages: Record<string, [string, string]> = {
     o: ['./', 'Overview'],
@@ -76,7 +76,7 @@ export function Keys() {
                         <dt>
                             <kbd>g</kbd> <kbd>{key}</kbd>
                         </dt>
-                        <dd>{name}</dd>
+                        <dd>{term(name)}</dd>
                     </>
                 ))}
                 {inTables.map(([key, does]) => (

@@ -32,6 +32,7 @@ import {
     readSession,
     session,
     sessionProblem,
+    term,
     type Role,
 } from './state/session.ts'
 import { loadForAnother, reloading } from './state/unsaved.ts'
@@ -49,9 +50,9 @@ type Make = (name: string, rest: string) => Shown
 const pages = new Map(Object.entries<Make>({
     '': () => ({ title: 'Overview', page: <Overview />, role: 'read' }),
     publishers: (id, rest) => {
-        if (id === '') return { title: 'Publishers', page: <Publishers />, role: 'read' }
-        if (id === 'new') return { title: 'New publisher', page: <NewPublisher />, role: 'subscribe' }
-        const title = `Publisher ${id}`
+        if (id === '') return { title: term('Publishers'), page: <Publishers />, role: 'read' }
+        if (id === 'new') return { title: term('New publisher'), page: <NewPublisher />, role: 'subscribe' }
+        const title = term(`Publisher ${id}`)
         if (rest === 'edit') return { title, page: <EditPublisher key={id} id={id} />, role: 'subscribe' }
         if (rest === 'replay') return { title, page: <ReplayForm key={id} id={id} />, role: 'subscribe' }
         return { title, page: <PublisherPage key={id} id={id} tab={rest} />, role: 'read' }

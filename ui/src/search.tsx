@@ -19,6 +19,7 @@ import {
     type Fault,
     type Parsed,
 } from './words/search.ts'
+import { term } from './state/session.ts'
 import { publisherName } from './words/target.ts'
 
 interface Proposal {
@@ -66,7 +67,7 @@ async function values(name: string, begun: string, text: string): Promise<Propos
     if (name === 'state') {
         return Object.entries(states)
             .filter(([state]) => state.startsWith(begun))
-            .map(([state, means]) => ({ text: `state:${state}`, means }))
+            .map(([state, means]) => ({ text: `state:${state}`, means: term(means) }))
     }
     if (name === 'topic') {
         const topics = await ask<Page<Topic>>('api/topics', { query: { limit: 1000 } })
@@ -120,8 +121,8 @@ async function proposals(text: string, caret: number): Promise<Proposal[]> {
     if (begun.startsWith('/')) return pointers(begun, text)
     if (/^\d+$/.test(begun) && !token.quoted && text.trim() === token.value) {
         return [
-            { text: begun, means: 'the message of this number' },
-            { text: `"${begun}"`, means: 'messages with it in their payload' },
+            { text: begun, means: 'messages with it in their payload' },
+            { text: `id:${begun}`, means: 'the message of this number' },
         ]
     }
     const names = Object.entries(qualifiers)
@@ -132,7 +133,7 @@ async function proposals(text: string, caret: number): Promise<Proposal[]> {
                       .map((attribute) => `attr.${attribute}`)
                       .filter((attribute) => attribute.startsWith(begun))
                       .map((attribute) => ({ text: `${attribute}:`, means, goesOn: true }))
-                : [{ text: `${name}:`, means, goesOn: true }],
+                : [{ text: `${name}:`, means: term(means), goesOn: true }],
         )
     return names
 }
@@ -141,30 +142,17 @@ async function proposals(text: string, caret: number): Promise<Proposal[]> {
 async function named(part: string): Promise<string> {
     const found = await publishers(part)
     const [first, second] = found
-    if (first === undefined) throw new Error(`No publisher has “${part}” in its name.`)
+    if (first === undefined) throw new Error(term(`No publisher has “${part}” in its name.`))
     if (second !== undefined) {
-        throw new Error(`Several publishers have “${part}” in their names: choose one.`)
+        throw new Error(term(`Several publishers have “${part}” in their names: choose one.`))
     }
     return String(first.id)
-}
-
-/** Whether there is such a message; a number may also be one of a payload. */
-async function exists(id: string): Promise<boolean> {
-    try {
-        await ask(`api/messages/${id}`)
-        return true
-    } catch (thrown) {
-        return asProblem(thrown).status !== 404
-    }
 }
 
 /** Finds the page that shows what was searched for. */
 async function addressOf(parsed: Parsed, text: string): Promise<string> {
     const parameters = [...parsed.parameters]
-    if (parsed.opens !== undefined) {
-        if (await exists(parsed.opens)) return `messages/${parsed.opens}`
-        parameters.push(['q', text])
-    }
+    if (parsed.opens !== undefined) return `messages/${parsed.opens}`
     if (parsed.publisherNamed !== undefined) {
         parameters.push(['publisher', await named(parsed.publisherNamed)])
     }
@@ -322,7 +310,7 @@ export function SearchBox(props: { small?: boolean }) {
                     autocomplete="off"
                     spellcheck={false}
                     placeholder={
-                        small ? 'Find a message' : 'An id, a word of the payload, topic:, key:, since:…'
+                        small ? 'Find a message' : 'Text of the payload, id:, topic:, key:, since:…'
                     }
                     value={text}
                     onInput={(event) => {

@@ -170,7 +170,7 @@ static const char *refuses_plain(const struct address_policy *policy, bool is_cu
                        : special->kind == SPECIAL_PRIVATE ? !policy->strict
                                                           : false;
         if (is_confined)
-            return "not a public address (see --customer-allow)";
+            return "not a public address";
         return allowed ? NULL : special->words;
     }
     return NULL;

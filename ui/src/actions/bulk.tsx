@@ -9,10 +9,11 @@ import { deliveryMarks, Mark } from '../parts/mark.tsx'
 import { Time } from '../parts/time.tsx'
 import { useWord } from '../parts/word.tsx'
 import { refreshAll } from '../state/resource.ts'
+import { term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { count } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
-import { host } from '../words/target.ts'
+import { destination } from '../words/target.ts'
 
 interface Tried {
     matched: number
@@ -69,13 +70,13 @@ function TryOne(props: { publisher: Publisher; message: MessageListed }) {
         )
     }
     if (delivery === undefined || !fresh || last === undefined) {
-        return <span role="status">Message {count(props.message.id)} is on its way…</span>
+        return <span role="status">Message {props.message.id} is on its way…</span>
     }
     const [what, words] = outcome(last.status, last.class)
     const [shape, tone] = deliveryMarks[delivery.state]
     return (
         <span role="status">
-            <Mark shape={shape} tone={tone} /> Message {count(props.message.id)}:{' '}
+            <Mark shape={shape} tone={tone} /> Message {props.message.id}:{' '}
             <b>
                 {what} {words}
             </b>
@@ -90,7 +91,7 @@ export function Progress(props: { replay: Replay }) {
     const ended = [
         replay.delivered == null || replay.delivered === 0 ? '' : `${count(replay.delivered)} delivered`,
         replay.dead == null || replay.dead === 0 ? '' : `${count(replay.dead)} dead again`,
-        replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)}  ambiguous`,
+        replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)} ${term('ambiguous')}`,
         replay.discarded == null || replay.discarded === 0 ? '' : `${count(replay.discarded)} discarded`,
     ].filter((one) => one !== '')
     return (
@@ -163,11 +164,11 @@ function Running(props: {
             {replay.state !== 'running' || held === null || held.state === 'active' ? null : (
                 <p class="soft">
                     {held.state === 'paused'
-                        ? 'It goes on when the publisher is resumed.'
+                        ? term('It goes on when the publisher is resumed.')
                         : held.state === 'throttled'
                           ? 'The target asked to wait. It goes on by itself.'
                           : 'The target fails, and its circuit is open. It goes on by itself once a request gets through.'}{' '}
-                    <a href={`publishers/${props.publisher.id}`}>Its publisher</a>
+                    <a href={`publishers/${props.publisher.id}`}>{term('Its publisher')}</a>
                 </p>
             )}
             <div class="actions">
@@ -207,7 +208,7 @@ export function Bulk(props: {
     const [key] = useState(newKey)
     const path = `api/publishers/${publisher.id}/replay`
     const discards = props.action === 'discard'
-    const where = host(publisher.target)
+    const where = destination(publisher.target, term(`publisher ${publisher.id}`))
     const body: Query & Record<string, unknown> = {
         ...(selection as Query),
         ...(discards ? { action: 'discard' } : {}),
@@ -286,7 +287,7 @@ export function Bulk(props: {
                                                 <Time at={message.received_at} />
                                             </td>
                                             <td>
-                                                <a href={`messages/${message.id}`}>{count(message.id)}</a>
+                                                <a href={`messages/${message.id}`}>{message.id}</a>
                                             </td>
                                             <td class="cut">
                                                 <code>{message.preview}</code>
@@ -301,7 +302,7 @@ export function Bulk(props: {
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
                             If you stop it, queued messages are still sent.
-                            {publisher.filter === null ? '' : ' What the publisher’s filter excludes now is left out.'}
+                            {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
                         </p>
                     )}
                     {!grown ? null : (

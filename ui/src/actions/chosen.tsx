@@ -7,11 +7,13 @@ import { ask } from '../api/request.ts'
 import type { Publisher } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import type { Pairs, Search } from '../state/found.ts'
-import { mayManage } from '../state/session.ts'
+import { mayManage, term } from '../state/session.ts'
 import { isMeant, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
 import { selectionOf } from '../words/selection.ts'
-import { host } from '../words/target.ts'
+import { destination } from '../words/target.ts'
+
+const targetsShown = 4
 
 /** The bar above the rows when some are ticked. */
 export function Chosen(props: {
@@ -60,9 +62,9 @@ export function Chosen(props: {
             {typeof selection === 'string' ? (
                 <span class="soft">{selection}</span>
             ) : (
-                [...targets].slice(0, 4).map(([id, target]) => (
+                [...targets].slice(0, targetsShown).map(([id, target]) => (
                     <span key={id}>
-                        All that match, for {host(target)}:{' '}
+                        All that match, for <bdi>{destination(target, term(`publisher ${id}`))}</bdi>:{' '}
                         <button type="button" class="link" onClick={() => all('send', id)}>
                             Send again…
                         </button>
@@ -72,6 +74,11 @@ export function Chosen(props: {
                         </button>
                     </span>
                 ))
+            )}
+            {typeof selection === 'string' || targets.size <= targetsShown ? null : (
+                <span class="soft">
+                    For another target, add <code>publisher:</code> to the search.
+                </span>
             )}
             <button
                 type="button"
@@ -85,7 +92,7 @@ export function Chosen(props: {
             <Trouble problem={problem} />
             {[...failed].slice(0, 3).map(([id, why]) => (
                 <p class="trouble" key={id}>
-                    {count(id)}: {why}
+                    Message {id}: {why}
                 </p>
             ))}
             {decision === undefined ? null : (

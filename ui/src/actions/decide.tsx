@@ -6,9 +6,10 @@ import type { DeliveryState, Message, MessageListed } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { deliveryMarks } from '../parts/mark.tsx'
 import { deliveriesShown, type Pairs } from '../state/found.ts'
+import { term } from '../state/session.ts'
 import { toDecide, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
-import { place } from '../words/target.ts'
+import { destination } from '../words/target.ts'
 
 const atOnce = 4
 
@@ -55,7 +56,7 @@ function targetsOf(messages: MessageListed[], pairs: Pairs, decision: Decision):
     const targets = new Map<number, Target>()
     for (const message of messages) {
         for (const { publisher, target, state } of toDecide(message.deliveries, pairs, decision)) {
-            const name = `${message.topic} to ${place(target)}`
+            const name = `${message.topic} to ${destination(target, term(`publisher ${publisher}`))}`
             const known: Target = targets.get(publisher) ?? { name, ids: [], states: new Map() }
             known.ids.push(message.id)
             known.states.set(state, (known.states.get(state) ?? 0) + 1)
@@ -116,7 +117,7 @@ export function Decide(props: {
                                     }}
                                 />{' '}
                                 <bdi>{name}</bdi>:{' '}
-                                {[...states].map(([state, n]) => `${count(n)} ${deliveryMarks[state][2]}`).join(', ')}
+                                {[...states].map(([state, n]) => `${count(n)} ${term(deliveryMarks[state][2])}`).join(', ')}
                             </label>
                         ))}
                     </fieldset>
@@ -125,8 +126,7 @@ export function Decide(props: {
             )}
             {props.messages.some((message) => message.deliveries_partial === true) ? (
                 <p>
-                    This covers at most {deliveriesShown} targets of each message, and the topic has more. Search by
-                    publisher or state to reach the others.
+                    This covers at most {deliveriesShown} targets of each message, and the topic has more. Search by {term('publisher')} or state to reach the others.
                 </p>
             ) : null}
         </ActionDialog>

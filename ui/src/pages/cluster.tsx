@@ -16,6 +16,8 @@ import { clusterSentence, copied, partOf } from '../words/members.ts'
 import { bytes, count, counted } from '../words/number.ts'
 import { list } from '../words/sentence.ts'
 
+const leadersShown = 10
+
 /** How far the copy is that it gets. */
 function Copying(props: { member: Member }) {
     const { progress } = props.member
@@ -105,13 +107,14 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
 }
 
 function Leaders() {
-    const history = useResource<Page<Happened>>('api/history', { type: 'leader', limit: 10 }, {
+    const history = useResource<Page<Happened>>('api/history', { type: 'leader', limit: leadersShown }, {
         on: ['leader'],
     })
     return (
         <section aria-labelledby="leaders">
             <div class="head">
                 <h2 id="leaders">Leaders in 30 days</h2>
+                {history.data.value?.next_cursor == null ? null : <span class="soft">the last {leadersShown}</span>}
             </div>
             <Loaded of={history}>
                 {(page) => (

@@ -7,7 +7,7 @@ import { Loaded } from '../parts/loaded.tsx'
 import { NameLink } from '../parts/name.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { may, mayManage } from '../state/session.ts'
+import { may, mayManage, term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { count, counted } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
@@ -159,7 +159,7 @@ function Head(props: { first: string }) {
         <thead>
             <tr>
                 <th scope="col" class="most">
-                    {props.first}
+                    {term(props.first)}
                 </th>
                 <th scope="col" class="number">
                     Messages
@@ -203,7 +203,7 @@ export function Dead() {
                         return (
                             <p class="empty">
                                 There are none. A message becomes one when its target has refused it
-                                for good, or as often as its publisher allows. It is kept here until
+                                for good, or as often as its {term('publisher')} allows. It is kept here until
                                 somebody decides.
                             </p>
                         )
@@ -236,18 +236,17 @@ export function Dead() {
                             {doubtful.length === 0 ? null : (
                                 <section aria-labelledby="doubt">
                                     <div class="head">
-                                        <h2 id="doubt">Ambiguous</h2>
+                                        <h2 id="doubt">{term('Ambiguous')}</h2>
                                     </div>
                                     <p>
-                                        These went out, but nobody knows whether they arrived. Their
-                                        publishers send nothing twice by themselves: ask the
+                                        These went out, but nobody knows whether they arrived. Their {term('publishers')} send nothing twice by themselves: ask the
                                         receiver, then decide.
                                     </p>
                                     <table class="stack">
                                         <thead>
                                             <tr>
                                                 <th scope="col" class="most">
-                                                    Publisher
+                                                    {term('Publisher')}
                                                 </th>
                                                 <th scope="col" class="number">
                                                     Messages
@@ -285,7 +284,7 @@ export function Dead() {
                             )}
                             {page.next_cursor === null || unlisted <= 0 ? null : (
                                 <p>
-                                    Other publishers have {count(unlisted)} more.{' '}
+                                    Other {term('publishers')} have {count(unlisted)} more.{' '}
                                     <button type="button" onClick={() => setLimit(limit + step)}>
                                         Show more
                                     </button>

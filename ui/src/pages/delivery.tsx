@@ -10,7 +10,7 @@ import { SentHeaders } from '../parts/sent-headers.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { refreshAll } from '../state/resource.ts'
-import { askSupport, forReader, mayManage } from '../state/session.ts'
+import { askSupport, forReader, mayManage, term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { duration } from '../words/duration.ts'
 import { explained, settled } from '../words/explained.ts'
@@ -34,7 +34,7 @@ async function replay(message: Message, delivery: Delivery): Promise<void> {
     const path = `api/publishers/${delivery.publisher}/replay`
     const body = { from: message.id, to: message.id, state: delivery.state }
     const tried = await ask<{ matched: number }>(path, { method: 'POST', body: { ...body, dry_run: true } })
-    if (tried.matched === 0) throw new Error('Not sent: the publisher’s filter excludes it now, or its state has changed.')
+    if (tried.matched === 0) throw new Error(term('Not sent: the publisher’s filter excludes it now, or its state has changed.'))
     await ask<Replay>(path, { method: 'POST', body })
     refreshAll('api/messages')
 }
@@ -134,7 +134,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
             : explained(explanation, delivery, message, now.value, zone.value)
     const failedBefore = history.length > 1 || history.some((attempt) => attempt.class !== null)
     return (
-        <article class="delivery" aria-label={`${place(delivery.target)}: ${word}`}>
+        <article class="delivery" aria-label={`${place(delivery.target)}: ${term(word)}`}>
             <div class="head">
                 <h3>
                     <Mark shape={shape} tone={tone} />{' '}
@@ -145,11 +145,11 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                 <Decisions {...props} />
             </div>
             <p>
-                <bdi>{text}</bdi>
+                <bdi>{term(text)}</bdi>
             </p>
             {explanation?.diagnosis == null ? null : (
                 <p class="soft">
-                    {explanation.diagnosis.text} {forReader(explanation.diagnosis.advice, askSupport)}
+                    {term(explanation.diagnosis.text)} {forReader(explanation.diagnosis.advice, askSupport)}
                 </p>
             )}
             {!failedBefore ? null : (

@@ -9,13 +9,14 @@ import { Options, readForm, textsOf, withoutSecrets, type Option, type Values } 
 import { Loaded } from '../parts/loaded.tsx'
 import { refreshAll, useResource, type Resource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { isCustomer, mayCreate, session } from '../state/session.ts'
+import { isCustomer, mayCreate, session, term } from '../state/session.ts'
 import { useUnsaved } from '../state/unsaved.ts'
 import { differences } from '../words/difference.ts'
 import { counted } from '../words/number.ts'
 import { publisherName, topicPage } from '../words/target.ts'
 import { endpointOptions, newSecret, SigningSecret } from './endpoint.tsx'
 import { MissingPublisher, MissingTopic } from './missing.tsx'
+import { optionsOfType } from './options-by-type.ts'
 import { publisherOptions, topicOptions } from './options.ts'
 
 type Body = Record<string, unknown>
@@ -59,7 +60,7 @@ function placed(options: Option[], problem: Problem | undefined): boolean {
 }
 
 function Create(props: {
-    options: Option[]
+    options: (texts: Values) => Option[]
     start: Values
     always: Body
     submit: (body: Body) => Promise<void>
@@ -77,7 +78,8 @@ function Create(props: {
         setTyped({ ...typed, ...Object.fromEntries(changed) })
     }
     const { busy, problem, run } = useAction()
-    const read = readForm(props.options, texts, textsOf(props.options, {}))
+    const options = props.options(texts)
+    const read = readForm(options, texts, textsOf(options, {}))
     const [shown, setShown] = useState<Record<string, string>>({})
     const [sent, setSent] = useState(texts)
     const form = useFirstFault(problem ?? shown)
@@ -95,14 +97,14 @@ function Create(props: {
             }}
         >
             <Options
-                options={props.options.map((one) => (one.name in proposed ? { ...one, first: true } : one))}
+                options={options.map((one) => (one.name in proposed ? { ...one, first: true } : one))}
                 texts={texts}
                 onChange={setTexts}
-                faults={current({ ...faultsOf(props.options, problem), ...shown }, sent, texts)}
+                faults={current({ ...faultsOf(options, problem), ...shown }, sent, texts)}
             >
                 {props.children}
             </Options>
-            {placed(props.options, problem) ? null : <Trouble problem={problem} />}
+            {placed(options, problem) ? null : <Trouble problem={problem} />}
             <div class="actions">
                 <a class="button" href={props.back} data-sure>
                     Cancel
@@ -239,14 +241,14 @@ export function NewPublisher() {
     const own = session.value?.topics ?? []
     const topic = here.value.query.get('topic') ?? (own.length === 1 || isCustomer.value ? own[0] : undefined) ?? ''
     const [secret] = useState(newSecret)
-    const topics = useResource<Page<Topic>>('api/topics', { limit: 1000 }, { on: ['topic'] }).data.value?.data ?? []
+    const topics = useResource<Page<Topic>>('api/topics', { limit: Infinity }, { on: ['topic'] }).data.value?.data ?? []
     const getsWebhooks = (texts: Values): boolean =>
         texts.type === 'http' && topics.some((one) => one.name === texts.topic?.trim() && one.inbox != null)
     return (
         <>
-            <h1 tabIndex={-1}>New publisher</h1>
+            <h1 tabIndex={-1}>{term('New publisher')}</h1>
             <Create
-                options={allowed(publisherOptions)}
+                options={(texts) => allowed(optionsOfType(publisherOptions, texts.type))}
                 start={{ ...textsOf(publisherOptions, {}), topic, type: 'http' }}
                 always={isCustomer.value ? { active: true, topic, secret } : { active: true }}
                 propose={(texts) => (getsWebhooks(texts) ? { body_format: 'original' } : {})}
@@ -254,7 +256,7 @@ export function NewPublisher() {
                     const made = await ask<Publisher>('api/publishers', { method: 'POST', body })
                     go(`publishers/${made.id}`, { sure: true })
                 }}
-                button="Create publisher"
+                button={term('Create publisher')}
                 back="publishers"
             >
                 {isCustomer.value ? <SigningSecret secret={secret} /> : null}
@@ -265,19 +267,18 @@ export function NewPublisher() {
 
 export function EditPublisher(props: { id: string }) {
     const publisher = useResource<Publisher>(`api/publishers/${props.id}`)
-    const options = allowed(publisherOptions).filter((option) => option.once !== true)
     return (
         <Loaded
             of={publisher}
             holds
-            title={`Edit publisher ${props.id}`}
+            title={term(`Edit publisher ${props.id}`)}
             missing={<MissingPublisher id={props.id} />}
         >
             {(one) => (
                 <>
                     <h1 tabIndex={-1}>Edit {publisherName(one)}</h1>
                     <Edit
-                        options={options}
+                        options={allowed(optionsOfType(publisherOptions, one.type)).filter((option) => option.once !== true)}
                         object={one}
                         from={publisher}
                         path={`api/publishers/${props.id}`}
@@ -299,7 +300,7 @@ export function NewTopic() {
         <>
             <h1 tabIndex={-1}>New topic</h1>
             <Create
-                options={topicOptions}
+                options={() => topicOptions}
                 start={textsOf(topicOptions, {})}
                 always={{}}
                 submit={async (body) => {

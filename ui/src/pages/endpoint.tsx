@@ -13,6 +13,7 @@ const forCustomers: Record<string, Partial<Option>> = {
         hint: 'One a line, such as order.paid or order.*',
         kind: 'types',
         usual: 'all',
+        example: undefined,
         first: true,
     },
 }
@@ -21,7 +22,7 @@ const forCustomers: Record<string, Partial<Option>> = {
 export function endpointOptions(options: Option[], topics: string[]): Option[] {
     const rank = (option: Option): number => Number(!['topic', 'target', 'filter'].includes(option.name))
     return options
-        .filter(({ name }) => name !== 'type' && name !== 'chunk_size' && (name !== 'topic' || topics.length > 1))
+        .filter(({ name }) => name !== 'type' && (name !== 'topic' || topics.length > 1))
         .map((option): Option =>
             option.name === 'topic'
                 ? { ...option, kind: 'choice', choices: topics.map((one) => [one, one]) }

@@ -12,7 +12,7 @@ import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { useSearch, type Pairs, type Search } from '../state/found.ts'
 import { wholeAddress } from '../state/route.ts'
-import { may, session } from '../state/session.ts'
+import { may, session, term } from '../state/session.ts'
 import { curl, searchCommand } from '../words/command.ts'
 import { moment } from '../words/duration.ts'
 import { bytes, count, counted } from '../words/number.ts'
@@ -215,7 +215,7 @@ function Row(props: { message: MessageListed; columns: Set<Column>; gone: boolea
                 <Time at={message.received_at} exact="milliseconds" />
             </td>
             <td>
-                <a href={`messages/${message.id}`}>{count(message.id)}</a>
+                <a href={`messages/${message.id}`}>{message.id}</a>
             </td>
             {columns.has('topic') ? (
                 <td class="leave short">
@@ -356,7 +356,7 @@ export function Found(props: { pairs: Pairs }) {
                             const [shape, tone, word] = deliveryMarks[state]
                             return (
                                 <span key={state}>
-                                    <Mark shape={shape} tone={tone} /> {word}
+                                    <Mark shape={shape} tone={tone} /> {term(word)}
                                 </span>
                             )
                         })}

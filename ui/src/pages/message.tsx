@@ -13,10 +13,10 @@ import { isForPage } from '../state/keys.ts'
 import { useCluster } from '../state/overall.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
 import { go, wholeAddress } from '../state/route.ts'
-import { may, mayManage, session } from '../state/session.ts'
+import { may, mayManage, session, term } from '../state/session.ts'
 import { curl } from '../words/command.ts'
 import { member } from '../words/json.ts'
-import { bytes, count, counted } from '../words/number.ts'
+import { bytes, counted } from '../words/number.ts'
 import { list } from '../words/sentence.ts'
 import { host, topicPage } from '../words/target.ts'
 import { OneDelivery, open } from './delivery.tsx'
@@ -53,8 +53,8 @@ function Way(props: { message: Message }) {
             <li>
                 <small>Delivered</small>
                 {wanted.length === 0
-                    ? 'to no present publisher'
-                    : `to ${done.length} of ${counted(wanted.length, 'publisher')}`}
+                    ? term('to no present publisher')
+                    : `to ${done.length} of ${term(counted(wanted.length, 'publisher'))}`}
             </li>
             {first === undefined ? null : (
                 <li>
@@ -288,7 +288,7 @@ export function MessagePage(props: { id: string }) {
                             </a>
                             <Neighbours id={message.id} />
                         </p>
-                        <h1 tabIndex={-1}>Message {count(message.id)}</h1>
+                        <h1 tabIndex={-1}>Message {message.id}</h1>
                         {may('subscribe') ? (
                             <div class="actions">
                                 <Cancel message={message} />
@@ -322,7 +322,7 @@ export function MessagePage(props: { id: string }) {
                             </div>
                             {message.deliveries.length === 0 ? (
                                 <p class="soft">
-                                    No publisher has this message: the topic had none when it arrived, or
+                                    No {term('publisher')} has this message: the topic had none when it arrived, or
                                     they were deleted since.{' '}
                                     <a href={topicPage(message.topic)}>The topic</a>
                                 </p>

@@ -1,11 +1,28 @@
 /* Search among the messages. */
+import type { Message } from '../api/schema.ts'
 import { SearchBox } from '../search.tsx'
+import { useResource } from '../state/resource.ts'
 import { here } from '../state/route.ts'
 import { may } from '../state/session.ts'
+import { messageId } from '../words/search.ts'
 import { Found } from './found.tsx'
+
+/** Offers the message whose id is the number that was searched for. */
+function SameNumber(props: { id: string }) {
+    const message = useResource<Message>(`api/messages/${props.id}`).data.value
+    if (message === undefined) return null
+    return (
+        <p>
+            There is also a <a href={`messages/${message.id}`}>message with the id {message.id}</a>, in the topic{' '}
+            <bdi>{message.topic}</bdi>. Below are those with this number in their payload.
+        </p>
+    )
+}
 
 export function Messages() {
     const { query } = here.value
+    const text = query.get('q') ?? ''
+    const id = [...query].length === 1 ? messageId(text) : undefined
     return (
         <>
             <div class="head">
@@ -17,6 +34,10 @@ export function Messages() {
                 ) : null}
             </div>
             <SearchBox />
+            {id === undefined ? null : <SameNumber id={id} />}
+            {text.toLowerCase() === text.toUpperCase() ? null : (
+                <p class="small soft">Upper and lower case must match: “ada” does not find “Ada”.</p>
+            )}
             {/* With its key nothing of one search, such as what is chosen, is left for the next. */}
             <Found key={query.toString()} pairs={[...query]} />
         </>

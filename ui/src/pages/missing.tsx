@@ -3,6 +3,7 @@
 import type { Page } from '../api/schema.ts'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
+import { term } from '../state/session.ts'
 import { endOf, type Happened } from '../words/happened.ts'
 
 const historyDays = 30
@@ -47,14 +48,14 @@ export function MissingPublisher(props: { id: string }) {
     const topic = happened?.[0]?.topic ?? undefined
     return (
         <>
-            <h1 tabIndex={-1}>There is no publisher {props.id}</h1>
+            <h1 tabIndex={-1}>There is no {term('publisher')} {props.id}</h1>
             {happened === undefined ? null : topic === undefined ? (
                 <Ended how={undefined} />
             ) : (
                 <EndedPublisher happened={happened} topic={topic} />
             )}
             <p>
-                <a href="publishers">All publishers</a>
+                <a href="publishers">{term('All publishers')}</a>
             </p>
         </>
     )

@@ -14,7 +14,7 @@ import { leaderless } from '../state/connection.ts'
 import { heldUp, useLongestWaiting } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { type Series, seriesOf, useStats } from '../state/series.ts'
-import { may, seesAll, session } from '../state/session.ts'
+import { may, seesAll, session, term } from '../state/session.ts'
 import { lastDay } from '../words/day.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
@@ -149,15 +149,15 @@ function HeldUp(props: { page: PublisherPage }) {
             )}
             {cut ? (
                 <p class="soft">
-                    More may be held up. <a href="publishers">All publishers</a>
+                    More may be held up. <a href="publishers">{term('All publishers')}</a>
                 </p>
             ) : others <= 0 || leaderless.value ? null : (
                 <p class="soft">
                     <Mark shape="disc" tone="good" />{' '}
                     {held.length === 0
-                        ? `Nothing. No message is late at ${others === 1 ? 'the one publisher' : `any of the ${count(others)} publishers`}.`
+                        ? `Nothing. No message is late at ${term(others === 1 ? 'the one publisher' : `any of the ${count(others)} publishers`)}.`
                         : `No message is late at the ${others === 1 ? 'other one' : `${count(others)} others`}.`}{' '}
-                    <a href="publishers">All publishers</a>
+                    <a href="publishers">{term('All publishers')}</a>
                 </p>
             )}
         </section>
@@ -228,7 +228,7 @@ function Subject(props: { of: Happened }) {
     if (of.publisher != null) {
         const name =
             of.topic === null || of.target === null ? (
-                <>Publisher {of.publisher}</>
+                <>{term('Publisher')} {of.publisher}</>
             ) : (
                 <Name publisher={{ topic: of.topic, target: of.target }} />
             )

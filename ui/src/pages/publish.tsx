@@ -1,6 +1,6 @@
 /* Publishes a message. Its payload is sent as it was typed, never reformatted. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { ask, newKey } from '../api/request.ts'
+import { ask, askList, newKey } from '../api/request.ts'
 import type { Message, Page, Topic } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
@@ -10,7 +10,6 @@ import { here } from '../state/route.ts'
 import { may, session } from '../state/session.ts'
 import { useUnsaved } from '../state/unsaved.ts'
 import { attributesText, readAttributes } from '../words/attributes.ts'
-import { count } from '../words/number.ts'
 import { readNext } from '../words/when.ts'
 
 interface Copied {
@@ -43,9 +42,9 @@ function useTopics(): string[] {
             setNames(session.value?.topics ?? [])
             return
         }
-        ask<Page<Topic>>('api/topics', { query: { limit: 1000 } }).then(
+        askList<Page<Topic>>('api/topics', {}, Infinity).then(
             (page) => {
-                setNames(page.data.map((topic) => topic.name))
+                setNames(page.value.data.map((topic) => topic.name))
             },
             () => undefined,
         )
@@ -163,9 +162,9 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 <p role="status">
                     Published as message{' '}
                     {may('read') ? (
-                        <a href={`messages/${published}`}>{count(published)}</a>
+                        <a href={`messages/${published}`}>{published}</a>
                     ) : (
-                        count(published)
+                        published
                     )}
                     .
                 </p>

@@ -1,13 +1,15 @@
 /* A publisher's health in figures: charts, what went wrong, what happened lately. */
 import { queryText } from '../api/request.ts'
-import type { Publisher as One, PublisherError } from '../api/schema.ts'
+import type { Publisher as One, PublisherError, Topic } from '../api/schema.ts'
 import { Flow } from '../parts/flow.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
+import { term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { duration } from '../words/duration.ts'
 import { happenedTo, type Happened } from '../words/happened.ts'
+import { signs } from '../words/inbox.ts'
 import { count, counted } from '../words/number.ts'
 
 function Errors(props: { publisher: One }) {
@@ -86,6 +88,12 @@ function ErrorRow(props: { error: PublisherError; publisher: One }) {
     )
 }
 
+/** Asks for the topic, whose inbox decides it. */
+function SignsOriginal({ publisher }: { publisher: One }) {
+    const topic = useResource<Topic>(`api/topics/${encodeURIComponent(publisher.topic)}`, {}, { on: ['topic'] }).data.value
+    return topic === undefined ? null : <>{signs(publisher, topic.inbox)}</>
+}
+
 function HowItDelivers(props: { publisher: One }) {
     const { publisher } = props
     const orders = {
@@ -114,7 +122,6 @@ function HowItDelivers(props: { publisher: One }) {
             'When ambiguous',
             publisher.guarantee === 'at_least_once' ? 'sends it again' : 'asks a person',
         ],
-        ['Signs', publisher.secret === null ? 'nothing' : 'each request with its secret'],
     ]
     return (
         <section aria-labelledby="how">
@@ -125,10 +132,12 @@ function HowItDelivers(props: { publisher: One }) {
             <dl class="facts">
                 {facts.map(([name, value]) => (
                     <>
-                        <dt>{name}</dt>
+                        <dt>{term(name)}</dt>
                         <dd>{value}</dd>
                     </>
                 ))}
+                <dt>Signs</dt>
+                <dd>{publisher.body_format === 'original' ? <SignsOriginal publisher={publisher} /> : signs(publisher, null)}</dd>
             </dl>
         </section>
     )

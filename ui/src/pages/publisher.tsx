@@ -15,7 +15,7 @@ import { now, zone } from '../state/clock.ts'
 import { leaderless } from '../state/connection.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
 import { here, title } from '../state/route.ts'
-import { askSupport, forReader, may, mayManage } from '../state/session.ts'
+import { askSupport, forReader, may, mayManage, term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
 import { duration, moment } from '../words/duration.ts'
 import { type Happened } from '../words/happened.ts'
@@ -77,14 +77,14 @@ function Verdict(props: { publisher: One; happened: Happened[] }) {
         <section class={`verdict ${says.tone}`} aria-labelledby="verdict">
             <div>
                 <h2 id="verdict">
-                    <Mark shape={says.mark} tone={says.tone} /> {says.title}
+                    <Mark shape={says.mark} tone={says.tone} /> {term(says.title)}
                 </h2>
                 {says.advice === '' ? null : (
                     <p>
                         <b>{forReader(says.advice, askSupport)}</b>{' '}
                         {says.concerns === undefined ? null : (
                             <a href={`messages${queryText({ publisher: publisher.id, state: says.concerns })}`}>
-                                Show the {says.concerns} messages
+                                Show the {term(says.concerns)} messages
                             </a>
                         )}
                     </p>
@@ -269,14 +269,14 @@ export function PublisherPage(props: { id: string; tab: string }) {
     return (
         <Loaded
             of={publisher}
-            title={`Publisher ${props.id}`}
+            title={term(`Publisher ${props.id}`)}
             missing={<MissingPublisher id={props.id} />}
         >
             {(one) => (
                 <>
                     <div class="head">
                         <p class="trail small">
-                            <a href="publishers">Publishers</a> / {one.id} of topic{' '}
+                            <a href="publishers">{term('Publishers')}</a> / {one.id} of topic{' '}
                             <a href={topicPage(one.topic)}>
                                 <bdi>{one.topic}</bdi>
                             </a>

@@ -6,7 +6,7 @@ import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers
 import { Table } from '../parts/table.tsx'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { may } from '../state/session.ts'
+import { may, term } from '../state/session.ts'
 import { count, counted, rate } from '../words/number.ts'
 
 const pageSize = 100
@@ -40,10 +40,10 @@ export function Publishers() {
     return (
         <>
             <div class="head">
-                <h1 tabIndex={-1}>Publishers</h1>
+                <h1 tabIndex={-1}>{term('Publishers')}</h1>
                 {may('subscribe') ? (
                     <a class="button" href={`publishers/new${queryText({ topic: asked.topic })}`}>
-                        New publisher
+                        {term('New publisher')}
                     </a>
                 ) : null}
             </div>
@@ -89,18 +89,19 @@ export function Publishers() {
                     page.data.length === 0 ? (
                         filtered || asked.cursor !== null ? (
                             <p class="empty">
-                                {asked.cursor === null ? 'No publisher matches.' : 'There are no more.'}{' '}
+                                {asked.cursor === null ? term('No publisher matches.') : 'There are no more.'}{' '}
                                 <a href="publishers">Show all</a>
                             </p>
                         ) : (
                             <NoPublishers />
                         )
                     ) : (
-                        <section aria-label="Publishers">
+                        <section aria-label={term('Publishers')}>
                             <Table
-                                label="Publishers"
+                                label={term('Publishers')}
                                 kind="stack"
                                 live
+                                asked={publishers.data.value === undefined ? undefined : publishers}
                                 items={page.data}
                                 id={(publisher) => publisher.id}
                                 open={(publisher) => `publishers/${publisher.id}`}
@@ -135,7 +136,7 @@ export function Publishers() {
                                 )}
                             />
                             <p class="soft">
-                                {counted(page.totals.publishers, 'publisher')}
+                                {term(counted(page.totals.publishers, 'publisher'))}
                                 {filtered ? ' found' : ''}
                                 {asked.sort === 'id' ? ', in the order of their numbers' : ', the longest wait first'}.{' '}
                                 {asked.cursor === null ? null : (

@@ -6,6 +6,7 @@ import { Loaded } from '../parts/loaded.tsx'
 import { Name } from '../parts/name.tsx'
 import { now, zone } from '../state/clock.ts'
 import { go } from '../state/route.ts'
+import { term } from '../state/session.ts'
 import type { Selection } from '../words/selection.ts'
 import { readSpan, typedMoment } from '../words/when.ts'
 import { MissingPublisher } from './missing.tsx'
@@ -36,14 +37,14 @@ export function ReplayForm(props: { id: string }) {
     return (
         <Loaded
             of={publisher}
-            title={`Replay to publisher ${props.id}`}
+            title={term(`Replay to publisher ${props.id}`)}
             missing={<MissingPublisher id={props.id} />}
         >
             {(one) => (
                 <>
                     <div class="head">
                         <p class="trail small">
-                            <a href="publishers">Publishers</a> /{' '}
+                            <a href="publishers">{term('Publishers')}</a> /{' '}
                             <a href={`publishers/${one.id}`}>{one.id}</a>
                         </p>
                         <h1 tabIndex={-1}>
@@ -96,7 +97,7 @@ export function ReplayForm(props: { id: string }) {
                                             setChosen(next)
                                         }}
                                     />{' '}
-                                    {word}
+                                    {term(word)}
                                 </label>
                             ))}
                         </fieldset>

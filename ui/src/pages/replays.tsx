@@ -9,7 +9,7 @@ import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { may } from '../state/session.ts'
+import { may, term } from '../state/session.ts'
 import { askedFor } from '../words/replay.ts'
 import { place } from '../words/target.ts'
 
@@ -46,16 +46,16 @@ function Row(props: { replay: Replay; refresh: () => void }) {
                         <bdi>{replay.topic}</bdi> →{' '}
                         <bdi>
                             {replay.target == null
-                                ? `publisher ${replay.publisher}`
+                                ? term(`publisher ${replay.publisher}`)
                                 : place(replay.target)}
                         </bdi>
                     </b>
                 </a>
                 <span class="why">
-                    <bdi>{askedFor(replay, now.value, zone.value)}</bdi>
+                    <bdi>{term(askedFor(replay, now.value, zone.value))}</bdi>
                 </span>
                 {state === null || held[state.state] === undefined ? null : (
-                    <span class="why hold">It {held[state.state]}.</span>
+                    <span class="why hold">{term(`It ${held[state.state] ?? ''}.`)}</span>
                 )}
             </td>
             <td>
@@ -91,6 +91,9 @@ export function Replays() {
         { publisher, cursor: query.get('cursor'), limit },
         { poll: true },
     )
+    const turnTo = (cursor: string | null): void => {
+        go(`replays${queryText({ publisher, cursor })}`)
+    }
     return (
         <>
             <h1 tabIndex={-1}>Replays</h1>
@@ -99,8 +102,8 @@ export function Replays() {
                     page.data.length === 0 ? (
                         <p class="empty">
                             {query.has('cursor') ? 'There are no older ones.' : 'None yet.'} A replay sends messages again that were delivered, died or were
-                            discarded: choose <b>Replay…</b> on the page of a{' '}
-                            <a href="publishers">publisher</a>.
+                            discarded: choose <b>Replay…</b> on the page of your{' '}
+                            <a href="publishers">{term('publisher')}</a>.
                         </p>
                     ) : (
                         <section aria-label="Replays">
@@ -109,7 +112,7 @@ export function Replays() {
                                     <tr>
                                         <th scope="col">State</th>
                                         <th scope="col" class="most">
-                                            Publisher, and what is sent
+                                            {term('Publisher, and what is sent')}
                                         </th>
                                         <th scope="col">Progress</th>
                                         <th scope="col" class="number">
@@ -133,18 +136,18 @@ export function Replays() {
                                     ))}
                                 </tbody>
                             </table>
-                            {page.next_cursor === null ? null : (
-                                <p>
-                                    <button
-                                        type="button"
-                                        onClick={() => {
-                                            go(`replays${queryText({ publisher, cursor: page.next_cursor })}`)
-                                        }}
-                                    >
+                            <p class="actions">
+                                {!query.has('cursor') ? null : (
+                                    <button type="button" onClick={() => turnTo(null)}>
+                                        The newest
+                                    </button>
+                                )}
+                                {page.next_cursor === null ? null : (
+                                    <button type="button" onClick={() => turnTo(page.next_cursor)}>
                                         Older ones
                                     </button>
-                                </p>
-                            )}
+                                )}
+                            </p>
                         </section>
                     )
                 }

@@ -10,9 +10,10 @@ import { SecretOnce } from '../parts/secret.tsx'
 import { Time } from '../parts/time.tsx'
 import { useCluster } from '../state/overall.ts'
 import { refreshAll } from '../state/resource.ts'
-import { mayManage } from '../state/session.ts'
+import { mayManage, term } from '../state/session.ts'
 import { losses, undelivered } from '../words/losses.ts'
 import { publisherName } from '../words/target.ts'
+import { optionsOfType } from './options-by-type.ts'
 import { publisherOptions } from './options.ts'
 
 const typedBeyond = 100
@@ -40,8 +41,8 @@ export function Settings(props: { publisher: Publisher }) {
     return (
         <section aria-label="Settings">
             <dl class="facts wide-facts">
-                {publisherOptions
-                    .filter((option) => option.name !== 'from_now')
+                {optionsOfType(publisherOptions, publisher.type)
+                    .filter((option) => option.name !== 'from_now' && option.shown?.(texts) !== false)
                     .map((option) => {
                         const text = texts[option.name] ?? ''
                         const choice = option.choices?.find(([value]) => value === text)
@@ -62,8 +63,12 @@ export function Settings(props: { publisher: Publisher }) {
                             </>
                         )
                     })}
-                <dt>Signing secret</dt>
-                <dd>{publisher.secret === null ? <span class="soft">none</span> : 'set, not shown'}</dd>
+                {publisher.type !== 'http' ? null : (
+                    <>
+                        <dt>Signing secret</dt>
+                        <dd>{publisher.secret === null ? <span class="soft">none</span> : 'set, not shown'}</dd>
+                    </>
+                )}
                 <dt>Created</dt>
                 <dd>
                     <Time at={publisher.created_at} />
@@ -74,7 +79,7 @@ export function Settings(props: { publisher: Publisher }) {
                     <a class="button" href={`publishers/${publisher.id}/edit`}>
                         Edit
                     </a>
-                    {publisher.secret === null ? (
+                    {publisher.type !== 'http' ? null : publisher.secret === null ? (
                         <ActionButton action={rotate}>Sign requests</ActionButton>
                     ) : (
                         <button type="button" onClick={() => setRotating(true)}>
@@ -124,11 +129,11 @@ export function Settings(props: { publisher: Publisher }) {
             {!deleting ? null : (
                 <Delete
                     title={`Delete ${publisherName(publisher)}?`}
-                    loses={
+                    loses={term(
                         lost === 0
                             ? 'Nothing waits for it, and it has no dead letters. The messages stay in the topic, without the record of their deliveries there.'
-                            : `${losses(publisher)} ${lost === 1 ? 'message' : 'messages'} will not be delivered there, and can’t be sent again.`
-                    }
+                            : `${losses(publisher)} ${lost === 1 ? 'message' : 'messages'} will not be delivered there, and can’t be sent again.`,
+                    )}
                     word={lost > typedBeyond ? publisher.topic : undefined}
                     query={lost === 0 && level >= settledLevel ? { if_settled: 'true' } : {}}
                     path={`api/publishers/${publisher.id}`}

@@ -4,7 +4,7 @@ import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { isCustomer, linkHasEnded, session, signIn } from '../state/session.ts'
+import { cameByLink, isCustomer, linkHasEnded, session, signIn } from '../state/session.ts'
 
 function TokenForm() {
     const [token, setToken] = useState('')
@@ -55,12 +55,16 @@ function TokenForm() {
 const newLink = 'Go back to the page that led you here, and open it again from there.'
 
 export function SignIn() {
-    if (linkHasEnded.value) {
+    if (linkHasEnded.value || cameByLink()) {
         return (
             <div class="door">
                 <main>
-                    <h1 tabIndex={-1}>This link has expired</h1>
+                    <h1 tabIndex={-1}>{linkHasEnded.value ? 'This link has expired' : 'Your access has ended'}</h1>
                     <p>{newLink}</p>
+                    <details>
+                        <summary>I have a token</summary>
+                        <TokenForm />
+                    </details>
                 </main>
             </div>
         )

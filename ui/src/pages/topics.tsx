@@ -12,7 +12,7 @@ import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { isCustomer, may, seesAll } from '../state/session.ts'
+import { isCustomer, may, seesAll, term } from '../state/session.ts'
 import { duration } from '../words/duration.ts'
 import { losses } from '../words/losses.ts'
 import { bytes, count, counted, rate } from '../words/number.ts'
@@ -70,6 +70,7 @@ export function Topics() {
     const [shown, setShown] = useState(step)
     // The filter looks through all topics.
     const limit = filter === '' ? shown : Infinity
+    const fits = (topic: Topic): boolean => topic.name.toLowerCase().includes(filter)
     const topics = useResource<Page<Topic>>('api/topics', { limit }, { poll: true, on: ['topic'] })
     return (
         <>
@@ -85,8 +86,7 @@ export function Topics() {
                 {(page) =>
                     page.data.length === 0 ? (
                         <p class="empty">
-                            {seesAll.value ? 'No topics yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and publishers
-                            deliver them. {may('operate') ? <a href="topics/new">New topic</a> : null}
+                            {seesAll.value ? 'No topics yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and {term('publishers')} deliver them. {may('operate') ? <a href="topics/new">New topic</a> : null}
                         </p>
                     ) : (
                         <section aria-label="Topics">
@@ -108,8 +108,9 @@ export function Topics() {
                                 label="Topics"
                                 kind="stack"
                                 live
+                                asked={topics.data.value === undefined ? undefined : `${limit} ${filter}`}
                                 items={page.data
-                                    .filter((topic) => topic.name.toLowerCase().includes(filter))
+                                    .filter(fits)
                                     .slice(0, filter === '' ? shown : undefined)}
                                 id={(topic) => topic.id}
                                 open={(topic) => topicPage(topic.name)}
@@ -131,7 +132,7 @@ export function Topics() {
                                             Scheduled
                                         </th>
                                         <th scope="col" class="number">
-                                            Publishers
+                                            {term('Publishers')}
                                         </th>
                                     </>
                                 }
@@ -168,12 +169,13 @@ export function Topics() {
                                         <td class="number" data-name="Scheduled">
                                             {topic.scheduled === 0 ? null : count(topic.scheduled)}
                                         </td>
-                                        <td class="number" data-name="Publishers">
+                                        <td class="number" data-name={term('Publishers')}>
                                             {count(topic.publishers)}
                                         </td>
                                     </>
                                 )}
                             />
+                            {page.next_cursor !== null || page.data.some(fits) ? null : <p class="empty">No topic matches.</p>}
                             {page.next_cursor === null ? null : (
                                 <p>
                                     <button type="button" onClick={() => setShown(shown + step)}>
@@ -199,9 +201,9 @@ function Publishers(props: { topic: string; hasInbox: boolean }) {
     return (
         <section aria-labelledby="publishers">
             <div class="head">
-                <h2 id="publishers">Its publishers</h2>
+                <h2 id="publishers">{term('Its publishers')}</h2>
                 {may('subscribe') ? (
-                    <a href={`publishers/new${queryText({ topic: props.topic })}`}>New publisher</a>
+                    <a href={`publishers/new${queryText({ topic: props.topic })}`}>{term('New publisher')}</a>
                 ) : null}
             </div>
             <Loaded of={publishers}>
@@ -210,7 +212,7 @@ function Publishers(props: { topic: string; hasInbox: boolean }) {
                         <NoPublishers topic={props.topic} hasInbox={props.hasInbox} />
                     ) : (
                         <Table
-                            label="Publishers"
+                            label={term('Publishers')}
                             kind="stack"
                             live
                             items={page.data}
@@ -225,7 +227,7 @@ function Publishers(props: { topic: string; hasInbox: boolean }) {
             {first === undefined || first.next_cursor === null ? null : (
                 <p>
                     <a href={`publishers${queryText({ topic: props.topic })}`}>
-                        All {counted(first.totals.publishers, 'publisher')}
+                        All {term(counted(first.totals.publishers, 'publisher'))}
                     </a>
                 </p>
             )}
@@ -352,7 +354,7 @@ export function TopicPage(props: { name: string }) {
                                     <dd>{nearLimit[one.when_full]}</dd>
                                 </>
                             )}
-                            <dt>Publishers at most</dt>
+                            <dt>{term('Publishers at most')}</dt>
                             <dd>
                                 {one.max_publishers ?? (isCustomer.value ? 20 : '20 for the role subscribe')}
                             </dd>

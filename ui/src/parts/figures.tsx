@@ -1,4 +1,5 @@
 /* Figures: what is counted, each with a remark. */
+import { term } from '../state/session.ts'
 
 export interface Figure {
     name: string
@@ -13,7 +14,7 @@ export function Figures(props: { of: Figure[] }) {
         <dl class="figures">
             {props.of.map((figure) => (
                 <div key={figure.name}>
-                    <dt>{figure.name}</dt>
+                    <dt>{term(figure.name)}</dt>
                     <dd>
                         {figure.value}
                         {figure.unit === undefined ? null : <span class="unit">{figure.unit}</span>}

@@ -14,6 +14,8 @@ export interface Option {
     kind: 'text' | 'number' | 'choice' | 'switch' | 'lines' | 'pairs' | 'json' | 'types' | 'password' | 'pem'
     /** The default, as the placeholder. */
     usual?: string
+    /** It follows the hint: as a placeholder it would pass for the default. */
+    example?: string | undefined
     /** The first one is the default. */
     choices?: [string, string][]
     /** A number may be typed with its unit: 7d, 10 MB. */
@@ -215,6 +217,15 @@ function Input(props: {
     )
 }
 
+function hintOf({ hint, example }: Option): preact.ComponentChildren {
+    if (example === undefined) return hint
+    return (
+        <>
+            {hint} For example <code>{example}</code>
+        </>
+    )
+}
+
 export function Options(props: {
     options: Option[]
     texts: Values
@@ -228,7 +239,7 @@ export function Options(props: {
         <Field
             key={option.name}
             label={option.label}
-            hint={option.hint}
+            hint={hintOf(option)}
             inline={option.kind === 'switch'}
             fault={props.faults[option.name] ?? ''}
         >

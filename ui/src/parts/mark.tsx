@@ -1,5 +1,6 @@
 /* Marks: each state has a shape of its own, so that it reads without colour. */
 import type { DeliveryState } from '../api/schema.ts'
+import { term } from '../state/session.ts'
 import type { Mark as Shape, Tone } from '../words/reason.ts'
 
 const shapes: Record<Shape, preact.ComponentChildren> = {
@@ -60,7 +61,7 @@ export const deliveryMarks: Record<DeliveryState, [Shape, Tone, string]> = {
 /** Shows a delivery's state as its mark alone, for a row of them. */
 export function DeliveryMark(props: { state: DeliveryState; to: string }) {
     const [shape, tone, word] = deliveryMarks[props.state]
-    return <Mark shape={shape} tone={tone} label={`${props.to}: ${word}`} />
+    return <Mark shape={shape} tone={tone} label={`${props.to}: ${term(word)}`} />
 }
 
 /** Shows a mark with its word. */

@@ -4,7 +4,7 @@ import { queryText } from '../api/request.ts'
 import type { Page, Publisher, Topic } from '../api/schema.ts'
 import { now, zone } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
-import { isCustomer, may, seesAll } from '../state/session.ts'
+import { askSupport, forReader, isCustomer, may, seesAll, term } from '../state/session.ts'
 import { count } from '../words/number.ts'
 import { standing } from '../words/reason.ts'
 import { State } from './mark.tsx'
@@ -16,7 +16,7 @@ export function PublisherHead() {
         <>
             <th scope="col">State</th>
             <th scope="col" class="most">
-                Publisher, and why
+                {term('Publisher, and why')}
             </th>
             <th scope="col" class="number">
                 Waiting
@@ -47,7 +47,7 @@ export function PublisherCells(props: { publisher: Publisher }) {
                 )}
                 {stands.why === '' ? null : (
                     <span class="why">
-                        <bdi>{stands.why}</bdi>
+                        <bdi>{forReader(stands.why, `${term(publisher.diagnosis?.text ?? '')} ${askSupport}`)}</bdi>
                     </span>
                 )}
             </td>
@@ -69,8 +69,7 @@ export function NoPublishers(props: { topic?: string; hasInbox?: boolean }) {
         return (
             <div class="empty">
                 <p>
-                    {seesAll.value ? 'Nothing is set up yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and each of its
-                    publishers sends them on to a URL. Begin with a topic.
+                    {seesAll.value ? 'Nothing is set up yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and each of its {term('publishers')} sends them on to a URL. Begin with a topic.
                 </p>
                 {may('operate') ? (
                     <p>
@@ -85,7 +84,7 @@ export function NoPublishers(props: { topic?: string; hasInbox?: boolean }) {
     return (
         <div class="empty">
             <p>
-                {seesAll.value || props.topic !== undefined ? 'No publishers yet.' : 'No publishers in your token’s topics yet.'} One
+                {term(seesAll.value || props.topic !== undefined ? 'No publishers yet.' : 'No publishers in your token’s topics yet.')} One
                 sends each message of a topic to a URL.
             </p>
             {may('subscribe') ? (
@@ -95,7 +94,7 @@ export function NoPublishers(props: { topic?: string; hasInbox?: boolean }) {
                             class="button main"
                             href={`publishers/new${queryText({ topic: props.topic })}`}
                         >
-                            New publisher
+                            {term('New publisher')}
                         </a>
                     </p>
                     {isCustomer.value ? null : (

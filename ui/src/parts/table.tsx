@@ -1,7 +1,7 @@
 /* Tables: one tab stop for all rows, arrows between them, Enter opens, x
  * chooses. Rows stand still while the pointer or the focus is among them, or
  * something is chosen: numbers change in place, the order waits. */
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isForPage } from '../state/keys.ts'
 import { go } from '../state/route.ts'
 
@@ -25,6 +25,8 @@ interface Props<T> {
     state?: (item: T) => string
     /** Whether items change by themselves while the page is open. */
     live?: boolean
+    /** What the items are an answer to, such as a filter. Rows of another answer do not stay. */
+    asked?: unknown
     /** Ids of rows that are still shown, but belong here no more. */
     gone?: ReadonlySet<Id>
 }
@@ -97,6 +99,9 @@ export function Table<T>(props: Props<T>) {
         if (row >= shown.items.length) setRow(Math.max(0, shown.items.length - 1))
     }, [shown.items.length])
 
+    useLayoutEffect(() => {
+        setHeld(undefined)
+    }, [props.asked])
     const hold = (): void => {
         setHeld((value) => value ?? latest.current)
     }

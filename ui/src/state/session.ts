@@ -3,6 +3,7 @@ import { computed, signal } from '@preact/signals'
 import { asProblem, type Problem } from '../api/problem.ts'
 import { ask } from '../api/request.ts'
 import type { Session } from '../api/schema.ts'
+import { inCustomersWords } from '../words/portal.ts'
 import { signedOut } from './connection.ts'
 import { loadForAnother } from './unsaved.ts'
 
@@ -28,15 +29,25 @@ export function may(role?: Role): boolean {
 
 export const isCustomer = computed(() => session.value?.role === 'subscribe')
 
+/** Gives a text the reader's terms. It must have no bare name that a user chose. */
+export function term(text: string): string {
+    return isCustomer.value ? inCustomersWords(text) : text
+}
+
 /** Replaces, for a customer, a sentence about things that only operators know. */
 export function forReader(text: string, instead = 'The service is not available now. Try again in a moment.'): string {
-    return isCustomer.value && /\b(node|leader|cluster)s?\b|--target-allow/i.test(text) ? instead : text
+    return isCustomer.value && /\b(node|leader|cluster)s?\b|--(target|customer)-allow/i.test(text) ? instead : term(text)
 }
 
 export const askSupport = 'If your URL is right and this goes on, ask the provider of this service.'
 
 /** The token of a link was refused. */
 export const linkHasEnded = signal(false)
+
+/** Whether this tab was opened by a link with a token, which its user has therefore never seen. */
+export function cameByLink(): boolean {
+    return sessionStorage.getItem('link') !== null
+}
 
 /** Whether one may change publishers of this type, and decide on their messages. */
 export function mayManage(of: { type: string }): boolean {
@@ -125,6 +136,7 @@ export async function followSignInLink(): Promise<void> {
     if (token === undefined) return
     history.replaceState(history.state, '', location.pathname + location.search)
     if (may() && !isCustomer.value) return
+    sessionStorage.setItem('link', '')
     // With a token that has expired, nobody is to see an earlier customer's pages.
     await signIn(token).catch((thrown: unknown) => {
         linkHasEnded.value = asProblem(thrown).status === 401

@@ -67,7 +67,7 @@ export function explained(
             const blocking =
                 details.blocking_message === undefined
                     ? 'another message'
-                    : `message ${count(details.blocking_message)}`
+                    : `message ${details.blocking_message}`
             return `It waits for ${blocking}${key}, which must be settled first.${ahead}`
         }
         case 'rate_limited':

@@ -1,7 +1,6 @@
 /* What a replay was asked for, as a sentence. */
 import type { Replay } from '../api/schema.ts'
 import { moment, type Zone } from './duration.ts'
-import { count } from './number.ts'
 import { list } from './sentence.ts'
 
 const words: Record<string, string> = {
@@ -12,7 +11,7 @@ const words: Record<string, string> = {
 
 function end(value: string | number | null | undefined, now: Date, zone: Zone): string {
     if (value == null) return ''
-    if (typeof value === 'number' || /^\d+$/.test(value)) return `message ${count(Number(value))}`
+    if (typeof value === 'number' || /^\d+$/.test(value)) return `message ${value}`
     return moment(new Date(value), now, zone)
 }
 

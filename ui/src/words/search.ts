@@ -10,7 +10,7 @@ export interface Token {
     /** undefined: a word of the payload. */
     name: string | undefined
     value: string
-    /** It stands in quotes: text, not a message's id. */
+    /** It stands in quotes: text, not a public id. */
     quoted: boolean
 }
 
@@ -22,7 +22,7 @@ export interface Fault {
 export interface Parsed {
     parameters: [string, string][]
     faults: Fault[]
-    /** A message's id alone opens that message. */
+    /** The message to open. A bare number is none: it may as well be that of an order. */
     opens: string | undefined
     /** A publisher by its name: the API wants its id. */
     publisherNamed: string | undefined
@@ -44,6 +44,7 @@ export const states: Record<string, string> = {
 const undelivered = ['pending', 'retrying', 'ambiguous', 'dead']
 
 export const qualifiers: Record<string, string> = {
+    id: 'the message of this number',
     topic: 'of this topic',
     publisher: 'sent by this publisher: its number or a part of its name',
     state: 'with a delivery in this state',
@@ -113,10 +114,12 @@ export function isQualifier(name: string): boolean {
     return Object.hasOwn(qualifiers, name) || name.startsWith('attr.') || name.startsWith('/')
 }
 
-/** Reads the id of a message, also with the separators that the page shows. */
+const isPublicId = (text: string): boolean => /^msg_[a-z2-7]+$/.test(text)
+
+/** Reads the id of a message, also with separators. */
 export function messageId(text: string): string | undefined {
     const id = text.replace(/(?<=\d),(?=\d{3})/g, '')
-    return /^(\d{1,16}|msg_[a-z2-7]+)$/.test(id) ? id : undefined
+    return /^\d{1,16}$/.test(id) || isPublicId(id) ? id : undefined
 }
 
 function readTime(token: Token, now: Date, zone: Zone, times: Times): string | undefined {
@@ -147,7 +150,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
     let publisherNamed: string | undefined
     const all = joinTimes(tokens(text), now, zone)
     const only = all.length === 1 ? all[0] : undefined
-    if (only !== undefined && only.name === undefined && !only.quoted) {
+    if (only !== undefined && (only.name === undefined ? !only.quoted && isPublicId(only.value) : only.name === 'id')) {
         const id = messageId(only.value)
         if (id !== undefined) return { parameters, faults, opens: id, publisherNamed }
     }
@@ -166,6 +169,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         }
         seen.add(name)
         if (value === '') fault(`What should ${name} be?`)
+        else if (name === 'id') words.push(text.slice(token.start, token.end))
         else if (plain.has(name)) parameters.push([name, value])
         else if (name === 'publisher') {
             if (/^\d+$/.test(value)) parameters.push(['publisher', value])
@@ -220,8 +224,8 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
         }
         if (name.startsWith('field.')) return [`${name.slice(6)}:${quoted(value)}`]
         if (name === 'q') {
-            // A number in quotes is text, without them a message's id.
-            if (messageId(value) !== undefined) return [`"${value}"`]
+            // Without quotes it would open that message.
+            if (isPublicId(value)) return [`"${value}"`]
             const [word, ...more] = tokens(value)
             const alone = more.length === 0 && word?.name === undefined && word?.value === value
             return [alone ? value : quoted(value)]

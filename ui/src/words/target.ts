@@ -32,6 +32,11 @@ export function host(target: string): string {
     return /^https?:/i.test(target) ? (place(target).split('/')[0] ?? target) : target
 }
 
+/** Names where one publisher sends. Several may share a host, or even a URL, so it has its `number`. */
+export function destination(target: string, number: string): string {
+    return `${place(target)} (${number})`
+}
+
 /** Writes a publisher's name as plain text, for titles of windows and labels. */
 export function publisherName(publisher: Named): string {
     return `${publisher.topic} → ${place(publisher.target)}`

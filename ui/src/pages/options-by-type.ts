@@ -1,0 +1,42 @@
+/* The options that a publisher of each type can have, with that type's defaults. */
+import type { Option, Values } from '../parts/form.tsx'
+
+const oauth = ['token_url', 'client_id', 'client_secret', 'scope', 'audience', 'auth_method'].map((name) => `oauth_${name}`)
+/** They are secrets that a request carries, or concern the connection to the target. */
+const forPosting = ['target_is_secret', 'headers', 'basic_auth', 'bearer_token', 'client_certificate', 'client_key', ...oauth]
+const httpOnly = ['method', 'success_statuses', 'dead_statuses']
+
+const lacks: Record<string, string[]> = {
+    http: ['chunk_size'],
+    pubsub: [...forPosting, ...httpOnly],
+    postoffice: ['ordering', 'max_in_flight', 'guarantee', 'body_format', ...httpOnly],
+}
+
+const differs: Record<string, Record<string, Partial<Option>>> = {
+    pubsub: { target: { hint: 'The name of a topic, or projects/PROJECT/topics/TOPIC.' } },
+    postoffice: {
+        target: { hint: 'https://HOST/api/topics/NAME, or pull://TOKEN-NAME/api/topics/NAME if that side fetches.' },
+        target_is_secret: { first: false },
+        bearer_token: {
+            hint: 'A token of that Postoffice that may publish to the topic. Its name is what this site is called there. Never shown again.',
+            first: true,
+        },
+        seconds_retry: { usual: '1' },
+        retry_max_seconds: { usual: '30' },
+        chunk_size: { usual: '1000' },
+    },
+}
+
+/** Leaves out what a pull:// target cannot have. What has a value stays, so that it can be emptied. */
+function unlessPulled(option: Option): Option {
+    const unset = ['', 'false', option.choices?.[0]?.[0]]
+    const shown = (texts: Values): boolean =>
+        texts.target?.trim().startsWith('pull://') !== true || !unset.includes(texts[option.name] ?? '')
+    return forPosting.includes(option.name) ? { ...option, shown } : option
+}
+
+export function optionsOfType(options: Option[], type = 'http'): Option[] {
+    return options
+        .filter(({ name }) => lacks[type]?.includes(name) !== true)
+        .map((option) => unlessPulled({ ...option, ...differs[type]?.[option.name] }))
+}
