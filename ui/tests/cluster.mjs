@@ -18,8 +18,8 @@ const environment = Object.fromEntries(
 )
 
 // Ports above those of tests/blackbox and below those of outgoing connections, so
-// that a node which is down for a moment finds its own free. Each process has a
-// block of them, and listens on the first as long as it lives.
+// that a node which is down for a moment finds its own free. A process takes
+// blocks of them, and listens on the first of each as long as it lives.
 const portsFrom = 32_000
 const portsTo = 32_768
 const blockSize = 32
@@ -42,13 +42,11 @@ async function takeBlock() {
 }
 
 async function freePorts(count) {
-    if (nextPort === undefined) {
+    if (nextPort === undefined || nextPort + count > blockEnd) {
         nextPort = (await takeBlock()) + 1
         blockEnd = nextPort + blockSize - 1
     }
-    const ports = Array.from({ length: count }, () => nextPort++)
-    if (nextPort > blockEnd) throw new Error('too many clusters in one process')
-    return ports
+    return Array.from({ length: count }, () => nextPort++)
 }
 
 /** Longer than a page rests after slow answers, which a busy machine gives. */

@@ -15,6 +15,24 @@ test('a publisher is named by where it sends', async () => {
     assert.equal(host('projects/shop/topics/orders-out'), 'orders-out')
 })
 
+test('a customer reads of endpoints, and what users wrote stays', async () => {
+    const { inCustomersWords } = await load('words/portal.ts')
+    assert.equal(inCustomersWords('Publishers'), 'Endpoints')
+    assert.equal(inCustomersWords('A publisher has 1 ambiguous. Check the publisher’s URL.'), 'An endpoint has 1 unconfirmed. Check the endpoint’s URL.')
+    for (const text of ['paused: “a publisher left”', 'of key publisher, which', 'Ask publisher.example.com', 'to shop/publisher', "topic 'publisher' is"]) {
+        assert.equal(inCustomersWords(text), text)
+    }
+})
+
+test('a publisher that passes on a signature does not sign nothing', async () => {
+    const { signs } = await load('words/inbox.ts')
+    const said = (secret, body_format, inbox) => signs({ secret, body_format }, inbox)
+    assert.deepEqual([said(null, 'payload', 'github'), said(null, 'original', 'token'), said(null, 'original', null)], ['nothing', 'nothing', 'nothing'])
+    assert.match(said(null, 'original', 'standard'), /secret of the inbox/)
+    assert.match(said('***', 'original', 'stripe'), /its secret, and passes on/)
+    assert.doesNotMatch(said('***', 'original', 'standard'), /passes on/)
+})
+
 test('counts keep all digits, rates have two', async () => {
     const { bytes, count, counted, rate } = await load('words/number.ts')
     assert.equal(count(91204377), '91,204,377')
@@ -155,7 +173,9 @@ test('a search is parameters, and parameters are a search', async () => {
         assert.deepEqual(read(write(parameters, now, local)).parameters, parameters, text)
     }
     assert.equal(write([['q', '"id":3']], now, local), '"id":3')
-    assert.equal(read('91,204,377').opens, '91204377')
+    assert.equal(read('id:91,204,377').opens, '91204377')
+    assert.deepEqual([read('100003').opens, read('100003').parameters], [undefined, [['q', '100003']]])
+    assert.equal(read(write([['q', 'id:3']], now, local)).opens, undefined)
     assert.equal(read('msg_qudfutggou5nsaaaafn6xpty').opens, 'msg_qudfutggou5nsaaaafn6xpty')
     assert.equal(read('publisher:ledger').publisherNamed, 'ledger')
     assert.match(read('state:lost').faults[0].detail, /no state lost/)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
 import { launch } from './browser.mjs'
+import { watchButtons } from './buttons.mjs'
 import { Cluster, defaultPatienceMs, Receiver, until } from './cluster.mjs'
 import { fill } from './demo.mjs'
 
@@ -58,6 +59,9 @@ export async function visit(t, address, { as = 'admin', node = 0, ...options } =
     return open(t, cluster.nodes[node].url, address, { token: tokens[as], ...options })
 }
 
+/** The names of tests with a page that have failed. */
+export const failed = []
+
 /** Requests without an answer yet, of each page. */
 const underWay = new WeakMap()
 
@@ -88,8 +92,10 @@ export async function open(t, node, address, { token, expected = [], scripts = [
     ).newContext({ baseURL: node, viewport: { width: 1280, height: 900 }, ...options })
     context.setDefaultTimeout(defaultPatienceMs)
     const page = await context.newPage()
+    await watchButtons(page)
     const troubles = []
     t.after(async () => {
+        if (t.passed === false) failed.push(t.name)
         if (process.env.POSTOFFICE_PICTURES !== undefined) {
             const name = t.name.replace(/\W+/g, '-').slice(0, 60)
             await page.screenshot({ path: `${process.env.POSTOFFICE_PICTURES}/${name}.png` })
@@ -144,4 +150,15 @@ export async function says(page, words) {
 /** Presses the button or follows the link of this name. */
 export async function press(page, name, role = 'button') {
     await page.getByRole(role, { name, exact: typeof name === 'string' }).click()
+}
+
+/** The option of `open` with which `copied` works. */
+export const clipboard = { permissions: ['clipboard-read', 'clipboard-write'] }
+
+/** Presses a button that copies, and gives what it has copied. */
+export async function copied(within, name) {
+    const button = await within.getByRole('button', { name, exact: true }).elementHandle()
+    await button.click()
+    await button.waitForSelector('text=copied')
+    return button.evaluate(() => window.navigator.clipboard.readText())
 }

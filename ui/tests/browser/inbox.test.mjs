@@ -37,6 +37,7 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     await press(page, 'Create publisher')
     await page.waitForURL(/publishers\/1$/)
     assert.equal((await cluster.api('GET', '/api/publishers/1')).body_format, 'original')
+    await says(page, 'by passing on the sender’s signature')
     receiver.answer('/checks', 400, 'no signature')
     await press(page, 'Test')
     await says(page, /A test lacks the sender’s headers and signature/)

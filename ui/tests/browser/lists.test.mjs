@@ -35,20 +35,18 @@ test('a limited token finds its topic behind a thousand others, though it is cal
     await says(page, 'No publishers in your token’s topics yet.')
 })
 
-test('the filter of topics looks beyond the first thousand', async (t) => {
+test('the list of topics and its filter look beyond the first thousand', async (t) => {
     const { url, admin } = await long()
     const page = await open(t, url, 'topics', { token: admin })
+    await page.getByText('Show more').click()
+    await page.locator('td a', { hasText: 'new' }).waitFor()
+    await page.reload()
+    // Rows stand still under the pointer, but not when others are asked for.
+    await page.locator('tbody tr').first().hover()
     await page.getByLabel('Filter by name').fill('new')
     await page.locator('td a', { hasText: 'new' }).waitFor()
-})
-
-test('dead letters say that more publishers have some', async (t) => {
-    const { url, admin } = await long()
-    const page = await open(t, url, 'dead', { token: admin })
-    await says(page, 'Other publishers have 5 more.')
-    await page.getByText('Show more').click()
-    await until('all are listed', async () => (await page.locator('tbody tr').count()) === 105)
-    assert.equal(await page.getByText('Show more').count(), 0)
+    await page.getByLabel('Filter by name').fill('nowhere')
+    await says(page, 'No topic matches.')
 })
 
 test('the audit asks on behind an empty page', async (t) => {

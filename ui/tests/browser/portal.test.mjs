@@ -1,10 +1,11 @@
 /* The web admin as a customer's portal. open() fails a test for each request that is refused. */
 import assert from 'node:assert/strict'
+import { createHmac } from 'node:crypto'
 import test from 'node:test'
 import { until } from '../cluster.mjs'
-import { once, open, press, says, settled, startCluster } from '../world.mjs'
+import { clipboard, copied, once, open, press, says, settled, startCluster } from '../world.mjs'
 
-const operatorsWords = /\b(node|leader|cluster)s?\b/i
+const operatorsWords = /\b(node|leader|cluster|publisher|ambiguous)s?\b|--\w+-allow|on disk\s+on disk/i
 
 const shop = once(async () => {
     const { cluster, receiver } = await startCluster(1, ['--pubsub-endpoint=http://127.0.0.1:9'])
@@ -23,15 +24,15 @@ test('a customer follows a link, and manages its endpoint', async (t) => {
         target: 'projects/ours/topics/internal',
         active: false,
     })
-    const page = await open(t, url, `./#token=${await make('acme', 'acme')}`)
-    await press(page, 'Publishers', 'link')
+    const page = await open(t, url, `./#token=${await make('acme', 'acme')}`, clipboard)
+    await press(page, 'Endpoints', 'link')
     assert.ok(!page.url().includes('token'))
-    await press(page, 'New publisher', 'link')
-    const secret = await page.getByRole('group', { name: 'Signing secret' }).locator('pre').innerText()
+    await press(page, 'New endpoint', 'link')
+    const secret = await copied(page.getByRole('group', { name: 'Signing secret' }), 'Copy')
     assert.deepEqual(await page.locator('main label:visible').allInnerTexts(), ['URL', 'Event types', 'Only new events'])
     await page.getByLabel('URL', { exact: true }).fill(`${receiver.url}/acme`)
     await page.getByLabel('Event types').fill('{"attributes": {"type": "order.*"}}')
-    await press(page, 'Create publisher')
+    await press(page, 'Create endpoint')
     await says(page, /which is no wildcard/)
     await press(page, 'Edit', 'link')
     await page.getByRole('heading', { name: /^Edit/ }).waitFor()
@@ -50,9 +51,25 @@ test('a customer follows a link, and manages its endpoint', async (t) => {
         attributes: { type: 'order.paid' },
     })
     await until('it is delivered', async () => (await cluster.api('GET', `/api/publishers/${own}`)).delivered === 1)
+    const { headers, body } = receiver.got.find((one) => one.path === '/acme')
+    const signed = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`
+    const key = Buffer.from(secret.slice('whsec_'.length), 'base64')
+    assert.equal(headers['webhook-signature'], `v1,${createHmac('sha256', key).update(signed).digest('base64')}`)
     await page.goto(`messages/${id}`)
     await press(page, 'Send again')
     await until('it is replayed', async () => (await cluster.api('GET', '/api/replays')).data[0]?.state === 'done')
+
+    // What goes wrong has words of its own.
+    receiver.answer('/silent', 200, '', { after: new Promise(() => {}) })
+    receiver.answer('/refuses', 422)
+    receiver.answer('/lost', 404)
+    for (const [path, more] of Object.entries({ silent: { guarantee: 'at_most_once', seconds_timeout: 1 }, refuses: { max_attempts: 1 }, lost: {} })) {
+        await cluster.api('POST', '/api/publishers', { topic: 'acme', target: `${receiver.url}/${path}`, ...more })
+    }
+    await until('one is dead and one ambiguous', async () => {
+        const { totals } = await cluster.api('GET', '/api/publishers')
+        return totals.dead === 1 && totals.ambiguous === 1
+    })
 
     // Every page that a link leads to.
     const addresses = new Set(['/'])
@@ -69,7 +86,9 @@ test('a customer follows a link, and manages its endpoint', async (t) => {
         assert.doesNotMatch(await page.locator('body').innerText(), operatorsWords, address)
         buttons.set(address, await page.locator('main :is(button, a.button)').allInnerTexts())
         for (const path of await page.locator('a[href]').evaluateAll((all) => all.map((one) => one.pathname))) {
-            if (!path.includes('.')) addresses.add(path)
+            // The tabs and forms of further endpoints add nothing.
+            const further = Number(/^\/publishers\/(\d+)\//.exec(path)?.[1]) > own
+            if (!path.includes('.') && !further) addresses.add(path)
         }
     }
     assert.ok(addresses.has(`/publishers/${own}/replay`) && addresses.has(`/messages/${id}`))
@@ -103,6 +122,9 @@ test('a customer is told of an outage, and of the end of its link, in its own wo
     assert.doesNotMatch(await page.locator('body').innerText(), operatorsWords)
     await cluster.api('DELETE', '/api/tokens/brief')
     await says(page, 'Your access has expired')
+    await page.reload()
+    await says(page, 'Your access has ended')
+    assert.equal(await page.getByLabel('Token').isVisible(), false)
     await says(await open(t, url, link, { expected: [/401/] }), 'This link has expired')
 })
 

@@ -1,0 +1,56 @@
+/* Finds the buttons in src/ that no test has pressed. For that, pages get a script that is built
+ * from src/ with marked-jsx.mjs, in place of the one in the program. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { build } from 'esbuild'
+
+const ui = new URL('..', import.meta.url).pathname
+const pressed = new Set()
+let script
+
+/** Makes pages that are opened from now on tell what is pressed. */
+export async function markButtons() {
+    const { outputFiles } = await build({
+        absWorkingDir: ui,
+        entryPoints: ['src/main.tsx'],
+        bundle: true,
+        minify: true,
+        format: 'esm',
+        jsxDev: true,
+        alias: { 'preact/jsx-dev-runtime': './tests/marked-jsx.mjs' },
+        loader: { '.css': 'empty' },
+        write: false,
+    })
+    script = Buffer.from(outputFiles[0].contents).toString('base64')
+}
+
+export async function watchButtons(page) {
+    if (script === undefined) return
+    page.on('console', (message) => {
+        if (message.text().startsWith('pressed ')) pressed.add(message.text().slice('pressed '.length))
+    })
+    // page.route() would slow down all other requests.
+    const session = await page.context().newCDPSession(page)
+    const responseHeaders = [{ name: 'content-type', value: 'text/javascript' }]
+    session.on('Fetch.requestPaused', ({ requestId }) => {
+        // It fails if the page was closed meanwhile.
+        session.send('Fetch.fulfillRequest', { requestId, responseCode: 200, responseHeaders, body: script }).catch(() => {})
+    })
+    await session.send('Fetch.enable', { patterns: [{ urlPattern: '*/app.js*' }] })
+}
+
+function sources(folder) {
+    return readdirSync(ui + folder, { withFileTypes: true }).flatMap((entry) => {
+        const path = `${folder}/${entry.name}`
+        return entry.isDirectory() ? sources(path) : path.endsWith('.tsx') ? [path] : []
+    })
+}
+
+/** Returns the places of all buttons, such as src/keys.tsx:100, and of those that were not pressed. */
+export function buttons() {
+    const all = sources('src').flatMap((path) => {
+        const text = readFileSync(ui + path, 'utf8')
+        const found = text.matchAll(/<(button|ActionButton|ActionDialog|Copy)\b|<a\s[^>]*class="button/g)
+        return [...found].map(({ index }) => `${path}:${text.slice(0, index).split('\n').length}`)
+    })
+    return { all, unpressed: all.filter((one) => !pressed.has(one)) }
+}
