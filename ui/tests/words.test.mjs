@@ -175,7 +175,7 @@ test('a search is parameters, and parameters are a search', async () => {
     assert.equal(write([['q', '"id":3']], now, local), '"id":3')
     assert.equal(read('id:91,204,377').opens, '91204377')
     assert.deepEqual([read('100003').opens, read('100003').parameters], [undefined, [['q', '100003']]])
-    assert.equal(read(write([['q', 'id:3']], now, local)).opens, undefined)
+    for (const text of ['id:3', 'topic:a']) assert.deepEqual(read(write([['q', text]], now, local)).parameters, [['q', text]])
     assert.equal(read('msg_qudfutggou5nsaaaafn6xpty').opens, 'msg_qudfutggou5nsaaaafn6xpty')
     assert.equal(read('publisher:ledger').publisherNamed, 'ledger')
     assert.match(read('state:lost').faults[0].detail, /no state lost/)

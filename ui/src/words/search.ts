@@ -191,9 +191,11 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
     return { parameters, faults, opens: undefined, publisherNamed }
 }
 
+const inQuotes = (value: string): string => `"${value.replace(/["\\]/g, '\\$&')}"`
+
 /** Writes a value with quotes if it needs them. */
 export function quoted(value: string): string {
-    return /[\s"]|^$/.test(value) ? `"${value.replace(/["\\]/g, '\\$&')}"` : value
+    return /[\s"]|^$/.test(value) ? inQuotes(value) : value
 }
 
 const timeNames: Record<string, string> = {
@@ -228,7 +230,7 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
             if (isPublicId(value)) return [`"${value}"`]
             const [word, ...more] = tokens(value)
             const alone = more.length === 0 && word?.name === undefined && word?.value === value
-            return [alone ? value : quoted(value)]
+            return [alone ? value : inQuotes(value)]
         }
         if (isQualifier(name)) {
             return [`${name}:${quoted(value)}`]
