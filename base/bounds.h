@@ -301,6 +301,8 @@ enum {
     BOUND_METRICS_TROUBLED = 50,
     /* Topics that it tells the size of, for the same reason. */
     BOUND_METRICS_TOPICS = 500,
+    /* Troubles of one kind that are described; who has more has one trouble, not hundreds. */
+    BOUND_TROUBLES = 20,
     /* A publisher's own headers: what receivers take without complaint. */
     BOUND_HEADERS = 32,
     BOUND_HEADER_NAME = 128,

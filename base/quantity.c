@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -139,4 +140,15 @@ bool quantity_parse(const char *text, enum quantity_unit unit, uint64_t *ret_num
         return false;
     *ret_number = unit == QUANTITY_SECONDS ? sum / 1000 : sum;
     return true;
+}
+
+const char *quantity_bytes_text(uint64_t bytes, char text[QUANTITY_TEXT_SIZE])
+{
+    static const char *const names[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    double size = (double)bytes;
+    unsigned i = 0;
+    for (; size >= 1024 && i + 1 < sizeof names / sizeof *names; i++)
+        size /= 1024;
+    snprintf(text, QUANTITY_TEXT_SIZE, "%.*f %s", i == 0 ? 0 : 1, size, names[i]);
+    return text;
 }

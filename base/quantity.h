@@ -27,4 +27,8 @@ bool quantity_parse(const char *text, enum quantity_unit unit, uint64_t *ret_num
  * nothing may. */
 const char *quantity_words(enum quantity_unit unit);
 
+enum { QUANTITY_TEXT_SIZE = 24 };
+/* Writes "71.6 GiB", and returns `text`. */
+const char *quantity_bytes_text(uint64_t bytes, char text[QUANTITY_TEXT_SIZE]);
+
 #endif

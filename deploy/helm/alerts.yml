@@ -118,6 +118,27 @@ groups:
           summary: "site {{ $labels.site }} does not reach topic {{ $labels.topic }}"
           description: "It is down or cut off, or its link is paused or refused. Its messages wait there."
 
+      # The other kinds of trouble have alerts of their own.
+      - alert: PostofficeTrouble
+        expr: max by (namespace, job, kind) (postoffice_troubles{kind=~"dropped|topic_full|keys_full|site_loss|member_faulty"}) > 0
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} troubles of the kind {{ $labels.kind }}"
+          description: "`postoffice status` names them, each with the next step."
+
+      # A node forgets its last backup when it restarts. A new cluster has two days for its first.
+      - alert: PostofficeBackupMissing
+        expr: >
+          time() - max by (namespace, job) (max_over_time(postoffice_backup_completed_timestamp_seconds[2d])) > 2 * 86400
+          and on (namespace, job) postoffice_backup_completed_timestamp_seconds offset 2d
+        labels:
+          severity: ticket
+        annotations:
+          summary: "no node of {{ $labels.job }} has sent a backup for two days"
+          description: "Look at the job that runs `postoffice backup`. Silence this alert if you back up in another way."
+
       - alert: PostofficeDiskSlow
         expr: rate(postoffice_log_sync_seconds_total[5m]) / rate(postoffice_log_syncs_total[5m]) > 0.1
         for: 5m

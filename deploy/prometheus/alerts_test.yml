@@ -694,3 +694,27 @@ tests:
             exp_annotations:
               summary: "n1 has 90% of its descriptors open"
               description: "Raise the limit of open files (ulimit -n, LimitNOFILE)."
+
+  # A topic drops messages. A stuck publisher is left to its own alerts.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_troubles{job="postoffice",instance="n1",kind="dropped",severity="error"}'
+        values: '0 0 2x10'
+      - series: 'postoffice_troubles{job="postoffice",instance="n1",kind="topic_full",severity="error"}'
+        values: '0x12'
+      - series: 'postoffice_troubles{job="postoffice",instance="n1",kind="publisher_stuck",severity="error"}'
+        values: '1x12'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PostofficeTrouble
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: PostofficeTrouble
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+              kind: dropped
+            exp_annotations:
+              summary: "postoffice has 2 troubles of the kind dropped"
+              description: "`postoffice status` names them, each with the next step."

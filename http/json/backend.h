@@ -17,6 +17,7 @@
 #include "http/json/event_ring.h"
 #include "http/rules/activity.h"
 #include "http/rules/limited.h"
+#include "http/rules/troubles.h"
 #include "storage/model/command.h"
 #include "storage/model/filter.h"
 #include "storage/model/history.h"
@@ -24,6 +25,9 @@
 #include "storage/model/link_mark.h"
 #include "storage/model/pull.h"
 #include "storage/model/results.h"
+
+/* Postoffice publishes its own events to this topic, if it exists. */
+#define NOTICES_TOPIC "postoffice.events"
 
 /* A caller is anonymous as long as no token exists. Otherwise its token is in a node's file or in
  * the store. */
@@ -270,8 +274,9 @@ struct backend_result {
         struct backend_polled polled;
         const struct audit_page *audit;
         const struct history_page *history;
-        struct slice outgoing;  /* This is a request to a target, as JSON. */
-        struct slice forwarded; /* This is the leader's answer, encoded. */
+        struct trouble_list *troubles; /* The receiver may add to it. */
+        struct slice outgoing;         /* This is a request to a target, as JSON. */
+        struct slice forwarded;        /* This is the leader's answer, encoded. */
     };
 };
 
@@ -300,6 +305,8 @@ struct backend_member {
     uint64_t disk_free_bytes;
     uint64_t disk_total_bytes;
     uint64_t disk_reserve_bytes;
+    uint64_t disk_room_bytes; /* For further messages. */
+    bool disk_full;
     uint64_t store_bytes;
     uint32_t sync_us; /* Recent syncs of the log took this long on average. */
     uint64_t api_certificate_expires_s;
@@ -368,6 +375,8 @@ struct backend_metrics {
     uint64_t attempts_failed;
     uint64_t deliveries_delivered;
     uint64_t deliveries_dead;
+    uint64_t deliveries_dropped;
+    uint64_t dead_letters_expired;
     uint64_t duplicates_possible; /* These deliveries were marked as possible duplicates. */
     uint64_t topics;
     uint64_t publishers;
@@ -413,6 +422,7 @@ struct backend_metrics {
     uint32_t halted_count;
     const struct topic *sized; /* At most BOUND_METRICS_TOPICS. */
     uint32_t sized_count;
+    struct trouble_list *troubles; /* NULL: another node leads. */
     struct process_figures process;
 };
 
@@ -610,6 +620,10 @@ struct backend {
     /* Sets `history`. */
     void (*history_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                          const struct history_query *query);
+
+    /* Sets `troubles` to those that this caller may see, without those of inboxes. */
+    void (*troubles)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                     const struct backend_caller *caller);
 
     /* Waits for the deliveries in flight, and transfers leadership to node `to`, or with 0 to any
      * other. Errors: ERR_NOT_FOUND on `to`, ERR_BUSY. */

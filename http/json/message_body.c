@@ -122,8 +122,8 @@ void request_body_message(struct slice body, enum body_schedule schedule,
         read_message(&fields, schedule, limits, attributes, ret_message, ret_publish);
 }
 
-void request_body_test(struct slice body, const struct body_limits *limits, struct arena *arena,
-                       struct problem *problem, struct message *ret_message)
+void request_body_test(struct slice body, bool of_notices, const struct body_limits *limits,
+                       struct arena *arena, struct problem *problem, struct message *ret_message)
 {
     static const char *const known[] = {"payload", "attributes", "key", NULL};
     struct body_fields fields;
@@ -136,8 +136,12 @@ void request_body_test(struct slice body, const struct body_limits *limits, stru
     encoder_close(&attributes);
     body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &ret_message->key);
     const struct json_value *payload = body_fields_value(&fields, "payload");
+    /* A chat refuses a message without `text`, which every notice has. */
+    const char *standard = of_notices ? "{\"test\":true,\"type\":\"test\",\"text\":\"This is a "
+                                        "test of Postoffice's notices.\"}"
+                                      : "{\"test\":true}";
     if (problem->status == 0)
-        set_payload(ret_message, payload != NULL ? payload->span : slice_text("{\"test\":true}"),
+        set_payload(ret_message, payload != NULL ? payload->span : slice_text(standard),
                     bytes + ret_message->key.length, limits, problem);
 }
 

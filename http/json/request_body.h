@@ -64,9 +64,9 @@ void request_body_message(struct slice body, enum body_schedule schedule,
                           struct encoder *attributes, struct problem *problem,
                           struct message *ret_message, struct backend_publish *ret_publish);
 
-/* Reads the test message of a publisher. Every field is optional. */
-void request_body_test(struct slice body, const struct body_limits *limits, struct arena *arena,
-                       struct problem *problem, struct message *ret_message);
+/* Reads the test message of a publisher. Every field is optional. `of_notices`: its topic is NOTICES_TOPIC. */
+void request_body_test(struct slice body, bool of_notices, const struct body_limits *limits,
+                       struct arena *arena, struct problem *problem, struct message *ret_message);
 
 /* Only a line of a batch has these members. Empty: not given. */
 struct body_line {

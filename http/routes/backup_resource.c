@@ -28,6 +28,7 @@ static void send_part(struct backup_stream *stream, bool last)
 static void log_end(struct backup_stream *stream)
 {
     stream->over = true;
+    stream->request->server->backup_completed_s = clock_wall_ms() / 1000;
     LOG_INFO("backup", "complete", FIELD_SLICE("request_id", stream->request->id),
              FIELD_U64("bytes", stream->bytes),
              FIELD_U64("duration_ms", uv_now(stream->request->server->loop) - stream->began_ms));

@@ -14,8 +14,6 @@
 /* A body of up to this size, also once inflated, is read in less time than it takes to hand it to a
  * thread. */
 enum { SMALL_BODY_BYTES = 2048 };
-/* A link counts as troubled for so long after a loss. */
-enum { LOSS_SHOWN_MS = 7 * 24 * 3600 * 1000 };
 
 /* ---- Requests of sites ---- */
 
@@ -208,8 +206,7 @@ static uint32_t select_links(struct request *request, bool troubled, uint64_t no
     (void)query_string_get(&request->query, "topic", &topic);
     for (const struct link_view *link = links; link < links + count; link++)
         if ((topic.length == 0 || slice_equal(topic, link->topic)) &&
-            (!troubled || link_is_silent(link, now_ms) ||
-             link->mark->lacked_ms + LOSS_SHOWN_MS > now_ms) &&
+            (!troubled || link_is_silent(link, now_ms) || link_has_loss(link, now_ms)) &&
             identity_has_topic(request, link->topic))
             links[kept++] = *link;
     if (kept > 1)

@@ -61,6 +61,10 @@ static const struct series all[] = {
     SERIES("deliveries_delivered_total", COUNTER, deliveries_delivered, "Successful deliveries."),
     SERIES("deliveries_dead_total", COUNTER, deliveries_dead,
            "Deliveries that became dead letters."),
+    SERIES("deliveries_dropped_total", COUNTER, deliveries_dropped,
+           "Undelivered messages that full topics have dropped, summed over publishers."),
+    SERIES("dead_letters_expired_total", COUNTER, dead_letters_expired,
+           "Dead letters that were discarded after dead_letter_seconds."),
     SERIES("deliveries_maybe_duplicate_total", COUNTER, duplicates_possible,
            "Deliveries sent with postoffice-maybe-duplicate."),
     SERIES("topics", GAUGE, topics, "Topics."),
@@ -170,6 +174,7 @@ static void on_metrics(struct request *request, const struct backend_result *res
     uint32_t link_count = backend->links(backend->context, &request->arena, &links);
     metrics_write_links(&request->answer, links, link_count, clock_wall_ms());
     metrics_write_publishers(&request->answer, result, clock_wall_ms());
+    trouble_write_metrics(request, result->publishers.metrics->troubles);
     request_write_server_metrics(request);
     request_send(request, 200, "text/plain; version=0.0.4; charset=utf-8");
 }

@@ -1,7 +1,7 @@
 #include "http/json/publisher_options.h"
-#include "http/rules/publisher_secrets.h"
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"
+#include "http/rules/publisher_secrets.h"
 #include "http/server/identity.h"
 
 #include "base/slice_parse.h"
@@ -267,7 +267,9 @@ void publisher_test(struct request *request)
     uint32_t id;
     if (!request_small_id(request, &id))
         return;
-    request_body_test(request->body, request_limits(request), &request->arena, &problem, &message);
+    bool of_notices = slice_is(backend->publisher_topic(backend->context, id), NOTICES_TOPIC);
+    request_body_test(request->body, of_notices, request_limits(request), &request->arena, &problem,
+                      &message);
     if (!request_failed(request, &problem))
         backend->publisher_test(backend->context, request_wait(request, on_tested), id, &message);
 }

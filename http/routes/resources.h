@@ -91,6 +91,10 @@ void link_list(struct request *request);
 void link_forget(struct request *request);
 /* pull_resource.c */
 void pull_poll(struct request *request);
+/* trouble_resource.c */
+void trouble_list(struct request *request);
+/* Writes the metric; without series if `list` is NULL. */
+void trouble_write_metrics(struct request *request, struct trouble_list *list);
 /* metrics.c */
 void metrics_get(struct request *request);
 /* openapi_resource.c */

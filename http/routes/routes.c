@@ -114,6 +114,7 @@ const struct route http_routes[] = {
      RIGHT_OPERATE, SCOPE_HANDLER},
     {"GET", "/api/history", history_list, "publisher,topic,type,from,to,limit,cursor,consistency",
      0, true, RIGHT_WATCH, SCOPE_HANDLER},
+    {"GET", "/api/troubles", trouble_list, "consistency", 0, true, RIGHT_WATCH, SCOPE_HANDLER},
     {"GET", "/api/stats", stats_get, "step,publisher,topic,consistency", 0, true, RIGHT_WATCH,
      SCOPE_HANDLER},
     {"GET", "/api/events", events_get, "topic,types", 0, false, RIGHT_WATCH, SCOPE_HANDLER},

@@ -189,6 +189,18 @@ void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *
     }
 }
 
+const struct topic *inbox_watch_next_troubled(const struct inbox_watch *watch, uint32_t *id,
+                                              uint64_t now_ms, enum inbox_trouble *ret_trouble)
+{
+    const struct inbox *inbox;
+    const struct topic *topic;
+    while ((inbox = table_next(&watch->inboxes, id)) != NULL)
+        if ((*ret_trouble = trouble_of(inbox, now_ms)) != TROUBLE_NONE &&
+            (topic = watch->find(watch->context, *id)) != NULL)
+            return topic;
+    return NULL;
+}
+
 /* ---- Writing ---- */
 
 void inbox_watch_write(const struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms,
@@ -235,8 +247,9 @@ void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
     encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that only refuses, or has "
                        "refused a request for its size in the last hour.\n"
                        "# TYPE postoffice_inbox_trouble gauge\n");
-    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;)
-        if (trouble_of(inbox, now_ms) != TROUBLE_NONE)
-            write_series(out, "trouble", watch->find(watch->context, id), "cause",
-                         inbox_trouble_text(trouble_of(inbox, now_ms)), 1);
+    const struct topic *topic;
+    enum inbox_trouble trouble;
+    for (uint32_t id = 0;
+         (topic = inbox_watch_next_troubled(watch, &id, now_ms, &trouble)) != NULL;)
+        write_series(out, "trouble", topic, "cause", inbox_trouble_text(trouble), 1);
 }

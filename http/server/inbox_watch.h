@@ -54,6 +54,10 @@ typedef void inbox_report(void *context, const struct topic *topic, enum inbox_t
 void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *report,
                       void *context);
 
+/* Returns the first topic above *id whose inbox has a trouble, and sets *id; NULL at the end. */
+const struct topic *inbox_watch_next_troubled(const struct inbox_watch *watch, uint32_t *id,
+                                              uint64_t now_ms, enum inbox_trouble *ret_trouble);
+
 /* Writes the counts of all nodes, and the trouble, as an object. */
 void inbox_watch_write(const struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms,
                        struct json_writer *json);

@@ -89,6 +89,12 @@ void request_write_server_metrics(struct request *request)
     struct encoder *out = &request->answer;
     inbox_watch_write_metrics(&server->door.watch, uv_now(server->loop), out);
     traffic_write(&server->traffic, out);
+    encoder_print(out,
+                  "# HELP postoffice_backup_completed_timestamp_seconds When this node last sent a "
+                  "whole backup; 0: not since its start.\n"
+                  "# TYPE postoffice_backup_completed_timestamp_seconds gauge\n"
+                  "postoffice_backup_completed_timestamp_seconds %" PRIu64 "\n",
+                  server->backup_completed_s);
     encoder_print(
         out,
         "# HELP postoffice_http_connections Open client connections.\n"

@@ -65,8 +65,9 @@ struct http_server {
     struct traffic traffic;
     struct log_throttle ignored_fields;
     struct encoder scratch;
-    struct gzip *gzip;        /* It compresses small answers, and is NULL until the first one. */
-    size_t compressing_bytes; /* Large answers are being compressed. */
+    struct gzip *gzip;           /* It compresses small answers, and is NULL until the first one. */
+    size_t compressing_bytes;    /* Large answers are being compressed. */
+    uint64_t backup_completed_s; /* Wall clock; 0: none since the start. */
     uint64_t id_seed;
     uint64_t id_count;
 

@@ -61,6 +61,7 @@ void service_free(struct service *service)
     service_edits_free(service);
     service_batches_free(service);
     link_turns_close(&service->link_turns);
+    arena_close(&service->troubled_links.arena);
     service_token_waits_free(service);
     free(service);
 }
@@ -163,6 +164,7 @@ struct backend service_backend(struct service *service)
         .publisher_topic = service_publisher_topic,
         .publisher_types = service_publisher_types,
         .publisher_target = service_publisher_target,
+        .troubles = service_troubles,
         .metrics = service_metrics,
     };
 }

@@ -10,6 +10,7 @@
 #include "src/access/token_book.h"
 #include "src/api/backups.h"
 #include "src/events/event_source.h"
+#include "src/events/losses.h"
 #include "src/events/notices.h"
 #include "src/join/rebuild.h"
 #include "src/leader/disk_watch.h"
@@ -52,6 +53,7 @@ struct service_parts {
     const struct recovery *recovery;
     struct event_source *events;
     struct notices *notices;
+    const struct losses *losses;
     const struct token_book *tokens;
     const struct session_keys *session_keys;
     const struct address_policy *policy; /* Allowed targets. */

@@ -26,6 +26,14 @@ struct erasure_bookmark {
 };
 enum { ERASURE_BOOKMARKS = 16 };
 
+/* survey_sites.c */
+struct troubled_links {
+    struct arena arena;
+    struct troubled_link *all;
+    uint32_t count;
+    uint64_t until_ms; /* Monotonic. */
+};
+
 struct service {
     struct service_parts parts;
     struct customer_test customer_tests[CUSTOMER_TESTS];
@@ -36,6 +44,7 @@ struct service {
     TAILQ_HEAD(, service_edit) edits;    /* In flight or waiting, in order. */
     LIST_HEAD(, service_batch) batches;  /* In flight. */
     struct link_turns link_turns;
+    struct troubled_links troubled_links;
     uint64_t links_full_ms;          /* When a link was last refused aloud. */
     struct writer_statistics writer; /* Cached; see service_statistics(). */
     uint64_t writer_ms;
@@ -118,6 +127,7 @@ struct service_read {
     struct history_query history;
     struct publisher_query publishers;
     struct replay_query replays;
+    struct survey *survey;
     struct arena kept; /* Texts that the query borrows; closed with the read. */
     void *data;        /* Owned by the query; freed with the read. */
     /* The field that ERR_NOT_FOUND is about; NULL: the request's path. */
@@ -325,6 +335,10 @@ const struct writer_statistics *service_statistics(struct service *service);
 void service_transfer(void *context, uint64_t ticket, uint32_t to);
 void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct slice address);
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id);
+
+/* survey.c */
+void service_troubles(void *context, uint64_t ticket, enum backend_consistency consistency,
+                      const struct backend_caller *caller);
 
 /* service_metrics.c */
 void service_metrics(void *context, uint64_t ticket);

@@ -1,5 +1,5 @@
 /* Figures for /metrics. */
-#include "service_internal.h"
+#include "survey.h"
 
 #include "base/bounds.h"
 #include "base/clock.h"
@@ -32,6 +32,8 @@ static void fill_metrics(struct service *service, struct backend_metrics *ret_me
         .attempts_failed = delivery.failed,
         .deliveries_delivered = delivery.succeeded,
         .deliveries_dead = delivery.dead,
+        .deliveries_dropped = service->parts.losses->dropped_total,
+        .dead_letters_expired = service->parts.losses->expired_total,
         .duplicates_possible = delivery.doubtful,
         .topics = catalog_topics(service->parts.catalog),
         .publishers = catalog_publishers(service->parts.catalog),
@@ -155,6 +157,9 @@ static int run_metrics(struct service_read *read, struct view *view, struct erro
     rc = query_publishers(view, 0, 0, BOUND_METRICS_PUBLISHERS, &read->job.arena, &publishers,
                           &read->result.publishers.count, error);
     read->result.publishers.all = publishers;
+    /* A damaged topic must not take the other figures with it. */
+    if (read->survey != NULL)
+        (void)survey_read(read->survey, view, &(struct error){0});
     return rc == 0 ? add_troubled(read, view, error) : rc;
 }
 
@@ -211,6 +216,7 @@ static bool metrics_then(struct service_read *read)
     fill_metrics(read->service, &metrics);
     fill_halted(read->service->parts.catalog, &read->job.arena, &metrics);
     fill_trouble(&figures->trouble, read->now_ms, &metrics);
+    metrics.troubles = read->survey != NULL ? survey_end(read->survey, true) : NULL;
     metrics.process = figures->process;
     metrics.sized = figures->topics;
     metrics.sized_count = figures->found_count;
@@ -239,5 +245,7 @@ void service_metrics(void *context, uint64_t ticket)
     read->data = figures;
     figures->expiring = *notices_expiring(read->service->parts.notices);
     choose_topics(read->service->parts.catalog, figures);
+    if (!gateway_leader_is_elsewhere(read->service->parts.gateway))
+        read->survey = survey_begin(read, NULL);
     service_read_submit(read, BACKEND_LOCAL);
 }

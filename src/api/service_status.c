@@ -259,6 +259,8 @@ static void fill_figures(struct backend_member *member, const struct peer_figure
     member->disk_free_bytes = figures->disk_free_bytes;
     member->disk_total_bytes = figures->disk_total_bytes;
     member->disk_reserve_bytes = figures->disk_reserve_bytes;
+    member->disk_room_bytes = figures->disk_room_bytes;
+    member->disk_full = figures->disk_full;
     member->store_bytes = figures->store_bytes;
     member->sync_us = figures->sync_us;
     member->api_certificate_expires_s = figures->api_certificate_expires_s;

@@ -1,10 +1,9 @@
 #include "notices.h"
 
 #include "base/client_certificate.h"
-#include "base/json_write.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "http/rules/diagnosis.h"
+#include "notice_payload.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,8 +19,7 @@ enum {
     EXPIRES_SOON_MS = 7 * DAY_MS,
     PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many, */
     CERTIFICATES_PER_TICK = 50, /* and reads so many, which is slow. */
-    TEXT_SIZE = 768,
-    LINKS_PER_MS = 4, /* 50,000 links are looked at every 12 s. */
+    LINKS_PER_MS = 4,           /* 50,000 links are looked at every 12 s. */
 };
 
 struct queued {
@@ -38,6 +36,7 @@ struct absence {
 
 struct notices {
     const struct catalog *catalog;
+    const char *cluster_name;
     uint64_t missing_ms;
     /* The ring is indexed by these counters: first <= next <= end. */
     struct queued *ring[BOUND_NOTICES];
@@ -54,30 +53,12 @@ struct notices {
     struct expiring expiring;
 };
 
-/* This describes a notice. Members that are zero or empty are left out of its payload. */
-struct event {
-    const char *type;
-    const char *text; /* It follows the subject: "is missing". */
-    uint64_t at_ms;
-    uint64_t occurrence; /* It tells events with the same type and subject apart. */
-    uint32_t publisher_id;
-    uint32_t topic_id; /* Only if there is no publisher. */
-    uint32_t node_id;
-    uint64_t limit_bytes;
-    const struct link_mark *link; /* Only with a topic. */
-    struct slice reason;
-    struct slice who;
-    const struct attempt *attempt;
-    const char *certificate;
-    uint64_t expires_ms;
-    const struct diagnosis *diagnosis;
-    uint64_t oldest_ms;
-};
-
-struct notices *notices_new(const struct catalog *catalog, uint64_t missing_ms)
+struct notices *notices_new(const struct catalog *catalog, const char *cluster_name,
+                            uint64_t missing_ms)
 {
     struct notices *notices = memory_new_zeroed(1, sizeof *notices);
     notices->catalog = catalog;
+    notices->cluster_name = cluster_name;
     notices->missing_ms = missing_ms;
     return notices;
 }
@@ -133,60 +114,8 @@ static void push(struct notices *notices, struct queued *queued, uint64_t hash)
 
 /* ---- From an event to a message ---- */
 
-/* The payload leaves out the target and its answer, which may hold secrets. */
-static void write_payload(struct encoder *out, const struct event *event, struct slice topic)
-{
-    char text[TEXT_SIZE];
-    struct json_writer json = json_writer_of(out);
-    json_write_begin(&json, '{');
-    json_member_string(&json, "type", event->type);
-    json_member_time(&json, "at", event->at_ms);
-    if (event->publisher_id != 0) {
-        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.%s%s", event->publisher_id,
-                 (int)topic.length, topic.data, event->text, event->diagnosis != NULL ? " " : "",
-                 event->diagnosis != NULL ? event->diagnosis->text : "");
-        json_member_u64(&json, "publisher", event->publisher_id);
-        json_member_text(&json, "topic", topic);
-    } else if (event->link != NULL) {
-        struct slice site = event->link->site;
-        snprintf(text, sizeof text, "Site %.*s of topic %.*s %s.", (int)site.length, site.data,
-                 (int)topic.length, topic.data, event->text);
-        json_member_text(&json, "topic", topic);
-        json_member_text(&json, "site", site);
-        json_member_time(&json, "last_contact_at", event->link->contact_ms);
-    } else if (event->topic_id != 0) {
-        snprintf(text, sizeof text, "Topic %.*s %s.", (int)topic.length, topic.data, event->text);
-        json_member_text(&json, "topic", topic);
-        if (event->limit_bytes != 0)
-            json_member_u64(&json, "limit_bytes", event->limit_bytes);
-    } else {
-        snprintf(text, sizeof text, "Node %u %s.", event->node_id, event->text);
-        json_member_u64(&json, "node", event->node_id);
-    }
-    json_member_string(&json, "text", text);
-    if (event->reason.length > 0)
-        json_member_text(&json, "reason", event->reason);
-    if (event->who.length > 0)
-        json_member_text(&json, "who", event->who);
-    if (event->attempt != NULL) {
-        json_member_string(&json, "class", attempt_class_text(event->attempt->class));
-        json_member_u64_or_null(&json, "status", event->attempt->status);
-    }
-    if (event->diagnosis != NULL) {
-        json_member_time(&json, "oldest_undelivered_at", event->oldest_ms);
-        json_member_string(&json, "cause", cause_text(event->diagnosis->cause));
-        json_member_string(&json, "advice", event->diagnosis->advice);
-        json_member_string(&json, "command", event->diagnosis->command);
-    }
-    if (event->certificate != NULL) {
-        json_member_string(&json, "certificate", event->certificate);
-        json_member_time(&json, "expires_at", event->expires_ms);
-    }
-    json_write_end(&json, '}');
-}
-
-static struct queued *queued_new(const struct event *event, struct slice topic, const char *subject,
-                                 const char *name)
+static struct queued *queued_new(const struct notices *notices, const struct event *event,
+                                 struct slice topic, const char *subject, const char *name)
 {
     struct queued *queued = memory_new_zeroed(1, sizeof *queued);
     struct encoder *out = &queued->bytes;
@@ -194,7 +123,7 @@ static struct queued *queued_new(const struct event *event, struct slice topic, 
     if (topic.length > 0)
         attribute_encode(out, slice_text("topic"), topic);
     size_t attributes = out->length;
-    write_payload(out, event, topic);
+    notice_write_payload(out, event, topic, notices->catalog, notices->cluster_name);
     size_t payload = out->length;
     encoder_bytes(out, slice_text(name));
     queued->at_ms = event->at_ms;
@@ -235,7 +164,7 @@ static void report(struct notices *notices, const struct event *event)
              event->certificate != NULL ? event->certificate : "-", event->occurrence, own->id);
     uint64_t hash = XXH3_64bits(name, strlen(name));
     if (!is_queued(notices, hash))
-        push(notices, queued_new(event, topic, subject, name), hash);
+        push(notices, queued_new(notices, event, topic, subject, name), hash);
 }
 
 /* ---- Applied commands ---- */

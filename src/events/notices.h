@@ -17,8 +17,6 @@
 #include "http/json/backend.h"
 #include "storage/query/catalog.h"
 
-#define NOTICES_TOPIC "postoffice.events"
-
 struct notices;
 
 struct notice {
@@ -26,8 +24,10 @@ struct notice {
     struct slice name;      /* Every node gives the same event the same name. */
 };
 
-/* The catalog is borrowed. A member is missing once it has been away for `missing_ms`. */
-struct notices *notices_new(const struct catalog *catalog, uint64_t missing_ms);
+/* The catalog and the name, which may be NULL, are borrowed. A member is missing once it has been
+ * away for `missing_ms`. */
+struct notices *notices_new(const struct catalog *catalog, const char *cluster_name,
+                            uint64_t missing_ms);
 void notices_free(struct notices *notices);
 
 /* Takes an applied command. Call it before the catalog applies the command. */

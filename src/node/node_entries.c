@@ -88,6 +88,7 @@ static void notify_applied(struct node *node, struct applying *applying)
          i < item->count && applied_next(&rest, &item->results[i], &item->arena, &applied); i++) {
         event_source_apply(node->events, &applied);
         notices_apply(node->notices, &applied);
+        losses_apply(&node->losses, node->catalog, &applied, node->leading);
         catalog_apply(node->catalog, &applied);
         token_book_apply(node->tokens, &applied);
         leadership_apply(node->leadership, &applied, now_ms);

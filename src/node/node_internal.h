@@ -95,6 +95,7 @@ struct node {
     struct service *service;
     struct event_source *events;
     struct notices *notices;
+    struct losses losses;
     struct http_server *http;
     char url[300];
     struct wakeup applied; /* The store's writer has results. */

@@ -58,7 +58,7 @@ int node_open_store(struct node *node, struct error *error)
         !node->lost && store_applied_index(node->store) == 0 && access(node->dir.log, F_OK) != 0;
     node->catalog = catalog_new();
     node->events = event_source_new(node->catalog, clock_wall_ms());
-    node->notices = notices_new(node->catalog,
+    node->notices = notices_new(node->catalog, node->settings->cluster_name,
                                 (uint64_t)MISSING_TIMEOUTS * node->settings->election_timeout_ms);
     rc = view_begin(node->store, &view, error);
     if (rc == 0)
@@ -442,6 +442,7 @@ void node_make_service(struct node *node)
         .recovery = node->recovery,
         .events = node->events,
         .notices = node->notices,
+        .losses = &node->losses,
         .tokens = node->tokens,
         .session_keys = &node->session_keys,
         .policy = &node->policy,
@@ -471,6 +472,7 @@ void node_free_parts(struct node *node)
     service_free(node->service);
     event_source_free(node->events);
     notices_free(node->notices);
+    losses_close(&node->losses);
     proposer_free(node->proposer);
     catalog_free(node->catalog);
     token_book_free(node->tokens);

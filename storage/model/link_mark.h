@@ -101,6 +101,12 @@ static inline bool link_is_silent(const struct link_view *link, uint64_t now_ms)
     return !link->is_earlier && link->silent_ms < now_ms;
 }
 
+/* Returns whether its site has told of a loss within a week. */
+static inline bool link_has_loss(const struct link_view *link, uint64_t now_ms)
+{
+    return link->mark->lacked_ms + UINT64_C(7) * 24 * 3600 * 1000 > now_ms;
+}
+
 enum link_verdict { LINK_STORE, LINK_STORE_MARKED, LINK_SKIP };
 
 /* A request at the centre. */

@@ -53,6 +53,12 @@ int query_publishers(struct view *view, uint32_t topic_id, uint32_t after_id, ui
 int query_publisher_page(struct view *view, const struct publisher_query *query,
                          struct arena *arena, struct publisher_page *ret_page, struct error *error);
 
+/* Visits at least the publishers of a topic (0: of all) that have a backlog, an open circuit, or dead
+ * or ambiguous deliveries. A publisher is borrowed during its visit. */
+typedef void publisher_visit(void *context, const struct publisher_view *publisher);
+int query_each_busy(struct view *view, uint32_t topic_id, publisher_visit *visit, void *context,
+                    struct error *error);
+
 /* Totals over all publishers. */
 struct trouble {
     uint64_t dead;

@@ -33,8 +33,9 @@ static void rank(struct worst *worst, uint32_t id, uint64_t since_ms)
     worst->places[at] = (struct publisher_cursor){.rank = since_ms, .id = id};
 }
 
-static void count(struct survey *survey, const struct publisher_view *view)
+static void count(void *context, const struct publisher_view *view)
 {
+    struct survey *survey = context;
     struct trouble *trouble = survey->trouble;
     uint32_t id = view->publisher.id;
     bool is_open = !view->publisher.paused && view->circuit.state == CIRCUIT_OPEN;
@@ -54,33 +55,42 @@ static void count(struct survey *survey, const struct publisher_view *view)
         rank(&survey->ambiguous, id, 0);
 }
 
-static int visit(struct view *view, struct survey *survey, uint32_t id, struct error *error)
+static int visit_one(struct view *view, uint32_t id, publisher_visit *visit, void *context,
+                     struct error *error)
 {
     struct arena scratch = {0};
     struct publisher_view publisher;
     int rc = query_publisher(view, id, &scratch, &publisher, error);
     if (rc == 0)
-        count(survey, &publisher);
+        visit(context, &publisher);
     arena_close(&scratch);
     return rc;
 }
 
-/* A view that is too old for the tally's summary has to read all publishers. */
-static int visit_all(struct view *view, struct survey *survey, struct arena *scratch,
-                     struct error *error)
+int query_each_busy(struct view *view, uint32_t topic_id, publisher_visit *visit, void *context,
+                    struct error *error)
 {
-    uint32_t after = 0;
-    uint32_t found = BOUND_LIST_LIMIT;
+    struct arena scratch = {0};
+    struct tally_summary summary;
+    /* A view that is too old for the tally's summary has to read all publishers. */
+    bool is_known = tally_find(view->tally, view->applied.index, &scratch, &summary);
+    uint32_t found = is_known && topic_id == 0 ? 0 : BOUND_LIST_LIMIT;
     int rc = 0;
-    while (rc == 0 && found == BOUND_LIST_LIMIT) {
+    for (uint32_t id = 0; found == 0 && rc == 0 && (id = tally_next_busy(&summary, id)) != 0;)
+        rc = visit_one(view, id, visit, context, error);
+    for (uint32_t after = 0; rc == 0 && found == BOUND_LIST_LIMIT;) {
         uint32_t *ids;
-        rc = view_ids(view, DATABASE_PUBLISHER, after, BOUND_LIST_LIMIT, scratch, &ids, &found,
-                      error);
+        rc = topic_id == 0 ? view_ids(view, DATABASE_PUBLISHER, after, BOUND_LIST_LIMIT, &scratch,
+                                      &ids, &found, error)
+                           : view_topic_publishers(view, topic_id, after, BOUND_LIST_LIMIT,
+                                                   &scratch, &ids, &found, error);
         for (uint32_t i = 0; rc == 0 && i < found; i++) {
             after = ids[i];
-            rc = visit(view, survey, after, error);
+            if (!is_known || tally_is_busy(&summary, after))
+                rc = visit_one(view, after, visit, context, error);
         }
     }
+    arena_close(&scratch);
     return rc;
 }
 
@@ -94,16 +104,8 @@ int query_trouble(struct view *view, uint32_t after_id, uint64_t late_before_ms,
                   struct trouble *ret, struct error *error)
 {
     struct survey survey = {.after_id = after_id, .late_before_ms = late_before_ms, .trouble = ret};
-    struct arena scratch = {0};
-    struct tally_summary summary;
-    int rc = 0;
     *ret = (struct trouble){0};
-    if (tally_find(view->tally, view->applied.index, &scratch, &summary))
-        for (uint32_t id = 0; rc == 0 && (id = tally_next_busy(&summary, id)) != 0;)
-            rc = visit(view, &survey, id, error);
-    else
-        rc = visit_all(view, &survey, &scratch, error);
-    arena_close(&scratch);
+    int rc = query_each_busy(view, 0, count, &survey, error);
     add_ids(ret, &survey.circuits);
     add_ids(ret, &survey.backlogs);
     add_ids(ret, &survey.ambiguous);

@@ -534,8 +534,8 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
     assert_harmless(narrow)
     assert all(columns_of(line) <= 40 for line in narrow.splitlines() if "(" not in line)
     shown = good(run_program("status", f"--url={node.url}"))
-    assert shown.count("The publisher is paused") == 3
-    assert "  and 4 more like this  (`postoffice publisher list --state paused')" in shown
+    assert shown.count("The publisher is paused") == 5
+    assert "  and 2 more like this  (`postoffice publisher list --state paused')" in shown
 
 
 def test_status_without_a_leader_tells_what_the_node_knows(cluster, receiver):

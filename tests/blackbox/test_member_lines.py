@@ -114,7 +114,7 @@ def test_status_names_the_mtu_if_only_small_packets_arrive(network, wired):
 
     for node in (leader, other):
         (line,) = wait_until(lambda node=node: warning(node), "status warns")
-        assert line.startswith(f"node {wired.id_of(narrow)}: ")
+        assert line.startswith(f"  node {wired.id_of(narrow)}: ")
     network.heal()
     wired.wait_agreement()
     wait_until(lambda: not warning(leader) and not warning(other), "the warning ends")

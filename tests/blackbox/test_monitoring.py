@@ -13,7 +13,7 @@ from receiver import fail
 from test_feature_level import wait_level
 
 RULES = ROOT / "deploy" / "prometheus" / "alerts.yml"
-RULE_TESTS = ROOT / "deploy" / "prometheus" / "alerts_test.yml"
+RULE_TESTS = sorted(RULES.parent.glob("*_test.yml"))
 DASHBOARD = ROOT / "deploy" / "grafana" / "postoffice.json"
 NAME = re.compile(r"\b(?:postoffice|process)_[a-z_]+\b")
 OF_HISTOGRAM = re.compile("_(bucket|sum|count)$")
@@ -180,9 +180,10 @@ def test_an_authority_that_expires_first_counts(new_node, tmp_path):
 
 def test_alert_rules():
     promtool("check", "rules", RULES)
-    promtool("test", "rules", RULE_TESTS)
+    promtool("test", "rules", *RULE_TESTS)
     told = set(re.findall(r"alert: (\w+)", RULES.read_text()))
-    tested = set(re.findall(r"alertname: (\w+)", RULE_TESTS.read_text()))
+    cases = "".join(each.read_text() for each in RULE_TESTS)
+    tested = set(re.findall(r"alertname: (\w+)", cases))
     assert told == tested
     documented = (ROOT / "docs" / "monitoring.md").read_text()
     assert [name for name in told if name not in documented] == []

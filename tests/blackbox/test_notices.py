@@ -33,6 +33,19 @@ def wait_notice(receiver, kind, **fields):
     return wait_until(found, f"the notice {kind} {fields}")
 
 
+def test_a_chat_gets_a_text_and_no_secret(new_node, receiver):
+    node = new_node("--cluster-name=shop")
+    chat = subscribe(node, receiver)
+    node.post(f"/api/publishers/{chat}/test", {})
+    assert "a test" in wait_notice(receiver, "test")["text"]
+    node.topic("orders")
+    paused = node.publisher("http://me:hidden@127.0.0.1:1/hidden?hidden")["id"]
+    node.post(f"/api/publishers/{paused}/pause", {"reason": "<!channel>"})
+    notice = wait_notice(receiver, "publisher.paused", cluster="shop")
+    assert notice["text"].endswith("was paused. (cluster shop, target http://127.0.0.1:1)")
+    assert "hidden" not in json.dumps(notice)
+
+
 def test_publishers_in_trouble(node, receiver, new_receiver):
     subscribe(node, receiver)
     only_dead = new_receiver(fail(200))
@@ -47,7 +60,13 @@ def test_publishers_in_trouble(node, receiver, new_receiver):
     opened = wait_notice(receiver, "circuit.opened", publisher=down, topic="orders")
     assert opened["class"] == "connect"
     assert opened["text"].startswith(f"Publisher {down} of topic orders holds its messages")
-    assert wait_notice(receiver, "delivery.dead", publisher=refusing)["status"] == 422
+    cluster = node.get("/api/cluster").json()["data"]["cluster_id"]
+    origin = node.publisher_state(down)["target"].split("/?")[0]
+    assert (opened["cluster"], opened["target"]) == (cluster, origin)
+    assert opened["text"].endswith(f"target failed. (cluster {cluster}, target {origin})")
+    dead = wait_notice(receiver, "delivery.dead", publisher=refusing)
+    assert dead["status"] == 422 and "The target answered 422." in dead["text"]
+    assert "410" in wait_notice(receiver, "publisher.paused", publisher=gone)["text"]
     assert wait_notice(receiver, "publisher.paused", publisher=gone)["reason"].startswith("gone")
     moved = node.request("PATCH", f"/api/publishers/{down}", {"target": only_dead.url + "/new"})
     assert moved.status == 200, moved

@@ -8,16 +8,14 @@ import { Keys, keysShown } from './keys.tsx'
 import { Leave } from './leave.tsx'
 import { Trouble, useAction } from './parts/action.tsx'
 import { Mark, State } from './parts/mark.tsx'
-import { NameLink } from './parts/name.tsx'
 import { SearchBox } from './search.tsx'
-import { now, setUtc, zone } from './state/clock.ts'
+import { setUtc, zone } from './state/clock.ts'
 import { leaderless, lostSince, stream } from './state/connection.ts'
-import { heldUp, useHealth, useLongestWaiting } from './state/overall.ts'
+import { useHealth, useLongestWaiting, useTroubles } from './state/overall.ts'
 import { useResource } from './state/resource.ts'
 import { arrivals, go, here, title } from './state/route.ts'
 import { isCustomer, may, seesAll, session, signOut, term, type Role } from './state/session.ts'
 import { leave } from './state/unsaved.ts'
-import { age } from './words/duration.ts'
 import { count, counted } from './words/number.ts'
 
 interface Entry {
@@ -230,43 +228,16 @@ function Spoken(props: { text: string }) {
     )
 }
 
-function HeldUp() {
-    const page = useLongestWaiting().data.value
-    const held = heldUp(page).filter((one) => one.standing.mark !== 'disc')
-    const first = held[0]?.publisher
-    if (first === undefined) return null
-    const many = held.length === page?.data.length && page.next_cursor !== null
-    const since = now.value.getTime() - Date.parse(first.oldest_undelivered_at ?? '')
+/** Leads to the Overview, which has all troubles and their next steps. */
+function AllTroubles() {
+    const counts = useTroubles()?.counts.filter((one) => one.severity !== 'info') ?? []
+    const more = counts.reduce((sum, one) => sum + one.count, 0) - 1
+    if (more < 0) return null
     return (
-        <span class="held">
+        <>
             {' '}
-            <Mark shape="triangle" tone="bad" />
-            <a href="./">
-                <b>
-                    {many ? 'More than ' : ''}
-                    {term(counted(held.length, 'publisher'))} {held.length === 1 ? 'is' : 'are'} held up
-                </b>
-            </a>
-            {Number.isNaN(since) ? null : (
-                <span class="longest">
-                    , <NameLink publisher={first} /> for {age(since)}
-                </span>
-            )}
-        </span>
-    )
-}
-
-function Undecided() {
-    const ambiguous = useLongestWaiting().data.value?.totals.ambiguous ?? 0
-    if (ambiguous === 0) return null
-    return (
-        <span class="held">
-            {' '}
-            <Mark shape="diamond" tone="doubt" />
-            <a href="dead">
-                <b>Decide on {term(counted(ambiguous, 'ambiguous delivery', 'ambiguous deliveries'))}</b>
-            </a>
-        </span>
+            <a href="./">{more === 0 ? 'What to do' : `And ${counted(more, 'more trouble')}`}</a>
+        </>
     )
 }
 
@@ -278,8 +249,7 @@ function Top() {
                 <Mark shape={health.mark} tone={health.tone} />
                 {health.strong === '' ? null : <b>{health.strong} </b>}
                 {health.rest}
-                {health.grave || !may('read') ? null : <HeldUp />}
-                {health.grave || !may('read') ? null : <Undecided />}
+                <AllTroubles />
                 <Spoken text={`${health.strong} ${health.rest}`} />
             </p>
             {may('read') ? <SearchBox small /> : null}

@@ -373,29 +373,32 @@ test('the health line names the worst first', async () => {
             lostSince: undefined,
             cluster,
             refused: undefined,
-            falling: [],
+            troubles: [],
             ...changes,
         })
         return `${strong} ${rest}`.trim()
     }
     assert.equal(says({}), 'Postoffice is healthy.')
     const gone = { state: 'unreachable', unreachable_since: '2026-12-18T17:02:00Z' }
-    const two = { leader: 1, members: [member(1), member(2), member(3, gone)] }
-    assert.equal(says({ cluster: two }), 'Node 3 has been missing since 18:02:00. One more failure stops everything.')
-    const five = { leader: 1, members: [member(1), member(2), member(3, gone), member(4), member(5)] }
-    assert.match(says({ cluster: five }), /Nothing is held up by it/)
+    assert.equal(says({ troubles: undefined }), 'Postoffice takes messages.')
+    const note = { kind: 'scheduled', severity: 'info', subject: 'topic a', text: '1 message waits.' }
+    assert.equal(says({ troubles: [note] }), 'Postoffice is healthy.')
+    const stuck = { kind: 'publisher_stuck', severity: 'error', subject: 'publisher 3 of a.b', text: 'One. Two. Three.' }
+    assert.equal(says({ troubles: [stuck, note] }), 'Publisher 3 of a.b: One. Two.')
+    assert.match(says({ troubles: [stuck], isCustomer: true }), /^Endpoint 3/)
     const none = { leader: null, leader_since: '2026-12-18T18:19:26Z', members: [member(1), member(2, gone), member(3, gone)] }
     assert.equal(
         says({ cluster: none }),
         'No node has led since 19:19:26. Nothing is taken and nothing delivered until node 2 or 3 is back. What was acknowledged is safe.',
     )
-    assert.equal(says({ falling: [2] }), 'Node 2 falls behind.')
-    assert.equal(says({ falling: [2, 3] }), 'Nodes 2 and 3 fall behind.')
-    assert.match(says({ refused: 'the disk is nearly full' }), /^Messages are refused: the disk is nearly full\. Deliveries/)
+    const full = { kind: 'disk_full', severity: 'error', subject: 'cluster', text: 'It is full. Deliveries go on.' }
+    assert.equal(says({ refused: 'no room', troubles: [full] }), full.text)
+    assert.doesNotMatch(says({ refused: 'no room', troubles: [full], cluster: none }), /Deliveries go on/)
+    for (const isCustomer of [true, false]) {
+        assert.doesNotMatch(says({ refused: 'no leader is known yet', cluster: undefined, isCustomer }), /go on|healthy/)
+    }
     assert.match(says({ lostSince: new Date('2026-12-18T18:20:00Z') }), /^No connection to this node since 19:20:00/)
     assert.equal(says({ lostSince: new Date('2026-12-18T18:20:12Z') }), 'Postoffice is healthy.')
-    const full = { leader: 1, members: [member(1, { disk: { free: 1.5e9, total: 5e11, reserve: 1e9 } })] }
-    assert.match(says({ cluster: full }), /^The disk of node 1 is nearly full: 1\.5 GB are free/)
     assert.equal(refusal('[+]live ok\n[-]write failed: the disk is full\n'), 'the disk is full')
 })
 
@@ -435,22 +438,20 @@ test('each node has its part, and the others go on without it', async () => {
     })
     const outside = { node: 2, leader: null, leader_since: null, members: [member(2, removed)] }
     assert.match(says(outside), /^To take node 2 in again/)
-    assert.equal(health({ now, zone: local, cluster: outside, falling: [] }).strong, 'Node 2 is in no cluster now.')
+    assert.equal(health({ now, zone: local, cluster: outside }).strong, 'Node 2 is in no cluster now.')
 
     assert.equal(copied({ bytes: 5e8, of: 4e9, bytes_per_second: 0 }), '500 MB of about 4 GB')
     assert.equal(copied({ bytes: 3.9e9, of: 4e9, bytes_per_second: 5e7 }), '3.9 of about 4 GB, 50 MB a second, 2 s more')
     assert.equal(copied({ bytes: 4.1e9, of: 4e9, bytes_per_second: 5e7 }), '4.1 of about 4 GB, 50 MB a second')
 })
 
-test('a node falls behind when its lag has grown for a while', async () => {
-    const { fallsBehind, grown } = await load('words/lag.ts')
-    const after = (...looks) =>
-        fallsBehind(looks.reduce((before, [at, lag]) => grown(before, lag, at * 1000), undefined))
-    // A busy node is seldom asked: two looks are no trend.
-    assert.equal(after([0, 0], [12, 5]), false)
-    assert.equal(after([0, 0], [4, 5], [8, 9], [12, 20]), true)
-    assert.equal(after([0, 0], [4, 5], [8, 9], [12, 9]), false)
-    assert.equal(after([0, 0], [1, 5], [2, 9], [3, 20]), false)
+test('a pause promises only what holds', async () => {
+    const { pauseRisks } = await load('words/losses.ts')
+    const says = (expires, limit, when) =>
+        pauseRisks({ expire_after_seconds: expires }, { max_backlog_bytes: limit, when_full: when })
+    assert.equal(says(null, null, 'drop_oldest'), 'Waiting messages are kept.')
+    assert.match(says(null, 1000, 'drop_oldest'), /drops the oldest/)
+    assert.match(says(60, 1000, 'forget_settled'), /refuses new messages.* dead letters/)
 })
 
 test('a publisher’s page begins with what is the matter', async () => {

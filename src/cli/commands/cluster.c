@@ -32,7 +32,7 @@ static void show_members(const struct invocation *invocation, const json_t *data
 {
     (void)invocation;
     grid_print(columns, json_object_get(data, "members"));
-    member_notes_print(data);
+    member_notes_print(data, false);
 }
 
 static int members(struct invocation *invocation)

@@ -34,7 +34,7 @@ static void print_missing(const json_t *cluster, double id)
                id, id);
 }
 
-void member_notes_print(const json_t *cluster)
+void member_notes_print(const json_t *cluster, bool only_progress)
 {
     const json_t *members = json_object_get(cluster, "members");
     size_t i;
@@ -45,6 +45,8 @@ void member_notes_print(const json_t *cluster)
         const char *reason = json_string_value(json_object_get(member, "state_reason"));
         if (json_is_object(progress))
             print_progress(member, progress);
+        if (only_progress)
+            continue;
         if (reason != NULL)
             printf("node %.0f: %s\n", number_in(member, "id"), reason);
         if (json_is_string(json_object_get(member, "unreachable_since")))

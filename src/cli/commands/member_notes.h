@@ -4,8 +4,10 @@
 #define POSTOFFICE_CLI_MEMBER_NOTES_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
-/* Takes the data of GET /api/cluster. Prints nothing if all members are healthy. */
-void member_notes_print(const json_t *cluster);
+/* Takes the data of GET /api/cluster. Prints nothing if all members are healthy. With
+ * `only_progress` the problems are left to the list of troubles. */
+void member_notes_print(const json_t *cluster, bool only_progress);
 
 #endif

@@ -130,7 +130,7 @@ static const struct flag pause_flags[] = {
 
 static const struct subcommand command_pause = {
     .name = "pause",
-    .summary = "hold a publisher's messages; none is dropped",
+    .summary = "hold a publisher's messages until it is resumed",
     .arguments = "ID",
     .flags = pause_flags,
     .example = "postoffice publisher pause 3 --reason 'release of the shop'",

@@ -4,9 +4,7 @@
 #include "base/slice_parse.h"
 #include "member_notes.h"
 #include "src/cli/term/terminal.h"
-#include "status_delays.h"
-#include "status_limits.h"
-#include "status_sites.h"
+#include "status_troubles.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -149,14 +147,10 @@ static void show_cluster(struct client *client, const json_t *data, const struct
            (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
     bool local = json_is_null(json_object_get(data, "leader"));
     show_deliveries(client, local);
-    if (!local) {
-        status_print_limits(client);
-        status_print_sites(client);
-    }
-    status_print_delays(client, local);
+    bool has_troubles = status_print_troubles(client, local);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
-    member_notes_print(data);
+    member_notes_print(data, has_troubles);
     putchar('\n');
     grid_print(machine_columns, json_object_get(data, "members"));
 }

@@ -54,6 +54,7 @@ static const struct grid_column columns[] = {
     {"ID", "id", VALUE_WORD, 4},
     {"NAME", "name", VALUE_NAME, 0},
     {"MESSAGES", "messages", VALUE_NUMBER, 1},
+    {"SIZE", "bytes", VALUE_SIZE, 2},
     {"PUBLISHERS", "publishers", VALUE_NUMBER, 2},
     {"RETENTION", "retention_seconds", VALUE_NUMBER, 5},
     {"CREATED (UTC)", "created_at", VALUE_TIME, 6},

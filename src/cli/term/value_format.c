@@ -1,6 +1,7 @@
 #include "value_format.h"
 
 #include "base/clock.h"
+#include "base/quantity.h"
 #include "terminal.h"
 
 #include <stdlib.h>
@@ -43,12 +44,8 @@ static void add_age(struct encoder *out, const char *text)
 
 static void add_size(struct encoder *out, json_int_t bytes)
 {
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    double size = (double)bytes;
-    unsigned i = 0;
-    for (; size >= 1024 && i + 1 < sizeof units / sizeof *units; i++)
-        size /= 1024;
-    encoder_print(out, i == 0 ? "%.0f %s" : "%.1f %s", size, units[i]);
+    char text[QUANTITY_TEXT_SIZE];
+    encoder_print(out, "%s", quantity_bytes_text((uint64_t)bytes, text));
 }
 
 static void add_string(struct encoder *out, enum value_kind kind, const json_t *value)

@@ -95,7 +95,7 @@ static int set_up(void **state)
     (void)state;
     now_ms = 1000 * DAY_MS;
     catalog = catalog_new();
-    notices = notices_new(catalog, MISSING_MS);
+    notices = notices_new(catalog, NULL, MISSING_MS);
     status = (struct backend_status){
         .members = {{.id = 1, .state = "leader"}, {.id = 2, .state = "follower"}},
         .member_count = 2};

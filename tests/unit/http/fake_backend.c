@@ -705,6 +705,15 @@ static void on_audit_list(void *context, uint64_t ticket, enum backend_consisten
     answer(context, ticket, (struct backend_result){.audit = &nothing});
 }
 
+static void on_troubles(void *context, uint64_t ticket, enum backend_consistency consistency,
+                        const struct backend_caller *caller)
+{
+    static struct trouble_list none;
+    (void)caller;
+    note_consistency(context, consistency);
+    answer(context, ticket, (struct backend_result){.troubles = &none});
+}
+
 static void on_history_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct history_query *query)
 {
@@ -906,6 +915,7 @@ struct backend fake_backend(struct fake_backend *fake)
         .publisher_types = on_publisher_types,
         .publisher_topic = on_publisher_topic,
         .publisher_target = on_publisher_target,
+        .troubles = on_troubles,
         .metrics = on_metrics,
         .links = on_links,
         .link_take = on_link_take,

@@ -14,6 +14,7 @@ import { outcome } from '../words/answer.ts'
 import { count } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
 import { destination } from '../words/target.ts'
+import { AfterDiscard } from './after-discard.tsx'
 
 interface Tried {
     matched: number
@@ -147,11 +148,12 @@ function Running(props: {
         // The button that began it has gone, and the focus with it.
         last.current?.focus()
     }, [])
-    const held = replay.publisher_state
+    const sends = replay.action === 'send'
+    const held = sends ? replay.publisher_state : null
     return (
         <>
             <Progress replay={replay} />
-            {replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
+            {!sends || replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
                     Messages that are queued already are still sent, unless you discard them.{' '}
                     <a
@@ -259,14 +261,13 @@ export function Bulk(props: {
                 <>
                     {discards ? (
                         <p>
-                            They will not be sent to {where} any more. They stay in the search, as
-                            discarded, for as long as the topic keeps them, and can still be sent
-                            again until then.
+                            They will not be sent to {where} any more, except those that are being sent now.{' '}
+                            <AfterDiscard />
                         </p>
                     ) : answered === '' ? null : (
                         <p>
-                            The last failure was <b>{answered}</b>: they will fail again
-                            unless something has changed.{' '}
+                            The last failure was <b>{answered}</b>: they will probably fail
+                            again unless something has changed.{' '}
                             {first === undefined ? null : (
                                 <TryOne publisher={publisher} message={first} />
                             )}

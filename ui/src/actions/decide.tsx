@@ -10,6 +10,7 @@ import { term } from '../state/session.ts'
 import { toDecide, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
 import { destination } from '../words/target.ts'
+import { AfterDiscard } from './after-discard.tsx'
 
 const atOnce = 4
 
@@ -122,6 +123,11 @@ export function Decide(props: {
                         ))}
                     </fieldset>
                     <p class="soft">Their other deliveries stay as they are.</p>
+                    {discards ? (
+                        <p>
+                            <AfterDiscard />
+                        </p>
+                    ) : null}
                 </>
             )}
             {props.messages.some((message) => message.deliveries_partial === true) ? (

@@ -32,8 +32,8 @@ export function Transfer(props: Props) {
             }}
         >
             <p>
-                Publishing waits for a moment and does not fail. Nothing is delivered twice. Do it
-                before you stop node {props.cluster.leader}.
+                Publishing waits for a moment. Deliveries in flight may end first; one that takes too long
+                counts as a possible duplicate. Do it before you stop node {props.cluster.leader}.
             </p>
             <fieldset>
                 <legend>To</legend>

@@ -1,11 +1,12 @@
 /* Asks before a publisher is paused: why, and until when. */
 import { useState } from 'preact/hooks'
 import { ask } from '../api/request.ts'
-import type { Publisher } from '../api/schema.ts'
+import type { Publisher, Topic } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { now, zone } from '../state/clock.ts'
-import { refreshAll } from '../state/resource.ts'
+import { refreshAll, useResource } from '../state/resource.ts'
 import { moment } from '../words/duration.ts'
+import { pauseRisks } from '../words/losses.ts'
 import { rate } from '../words/number.ts'
 import { publisherName } from '../words/target.ts'
 
@@ -14,6 +15,7 @@ const proposedMs = 3_600_000
 export function Pause(props: { publisher: Publisher; onClose: () => void }) {
     const { publisher } = props
     const [reason, setReason] = useState('')
+    const topic = useResource<Topic>(`api/topics/${encodeURIComponent(publisher.topic)}`).data.value
     const comes = publisher.published_per_second ?? 0
     const until = moment(new Date(now.value.getTime() + proposedMs), now.value, zone.value, 'minutes')
     return (
@@ -32,7 +34,7 @@ export function Pause(props: { publisher: Publisher; onClose: () => void }) {
         >
             <p>
                 {comes > 0 ? `${rate(comes)} messages a second will wait.` : 'New messages will wait.'}{' '}
-                Nothing is lost. It stays paused until somebody resumes it.
+                It stays paused until somebody resumes it. {topic === undefined ? '' : pauseRisks(publisher, topic)}
             </p>
             <label>
                 Reason, shown to others

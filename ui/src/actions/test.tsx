@@ -46,7 +46,9 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                                 ? 'The target accepts requests.'
                                 : publisher.body_format === 'original' && attempt.status !== null
                                   ? 'A test lacks the sender’s headers and signature, so webhooks may get another answer.'
-                                  : 'Messages would get the same answer now.'}{' '}
+                                  : attempt.status === null
+                                    ? 'Messages would fail in the same way now.'
+                                    : 'Messages have another payload, so they may get another answer.'}{' '}
                             No message was used for it.
                         </p>
                     </>

@@ -25,6 +25,8 @@ export type Stats = Schemas['Stats']
 export type TargetRequest = Schemas['TargetRequest']
 export type Token = Schemas['Token']
 export type Topic = Schemas['Topic']
+export type Trouble = Schemas['Trouble']
+export type TroubleList = Schemas['TroubleList']
 
 export interface Page<T> {
     data: T[]

@@ -1011,6 +1011,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/troubles": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List what keeps messages from getting in or out, the worst first
+         * @description The cluster is healthy while the list has neither errors nor warnings. It describes 20 troubles of each kind, and counts all. A token that is limited to topics gets those of its topics. With `consistency=local` it lacks what only the leader knows.
+         */
+        get: operations["listTroubles"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/history": {
         parameters: {
             query?: never;
@@ -1910,6 +1930,50 @@ export interface components {
             id: number;
             public_id: components["schemas"]["PublicId"];
             warnings?: components["schemas"]["Warnings"];
+        };
+        /**
+         * @description Later versions may add kinds.
+         * @enum {unknown}
+         */
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "inbox_refuses" | "site_silent" | "publisher_stuck" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
+        /**
+         * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
+         * @enum {unknown}
+         */
+        Severity: "error" | "warning" | "info";
+        Trouble: {
+            kind: components["schemas"]["TroubleKind"];
+            severity: components["schemas"]["Severity"];
+            /** @description The next four in words: `topic orders`, `node 2`; without any, `cluster`. */
+            subject: string;
+            topic: string | null;
+            publisher: number | null;
+            site: string | null;
+            node: number | null;
+            /**
+             * Format: date-time
+             * @description For a publisher, the time of its oldest waiting message.
+             */
+            since: string | null;
+            /** @description Sentences that say what is the matter. */
+            text: string;
+            /** @description A reason, or the text of the last failure. */
+            detail: string | null;
+            /** @description The next step. */
+            advice: string;
+            /** @description A command for that step. */
+            command: string | null;
+        };
+        TroubleList: {
+            data: components["schemas"]["Trouble"][];
+            /** @description The kinds that occur, in the same order. */
+            counts: {
+                kind: components["schemas"]["TroubleKind"];
+                severity: components["schemas"]["Severity"];
+                count: number;
+                /** @description A command that shows more of them. */
+                command: string;
+            }[];
         };
         /** @description What is the matter with a publisher, and what helps. */
         Diagnosis: {
@@ -4155,7 +4219,7 @@ export interface operations {
                  *     }
                  */
                 "application/json": {
-                    /** @description Any JSON value. Default: {"test":true}. */
+                    /** @description Any JSON value. Default: {"test":true}; in the topic postoffice.events also with `type` and `text`. */
                     payload?: unknown;
                     attributes?: {
                         [key: string]: string;
@@ -5164,6 +5228,34 @@ export interface operations {
                     "application/json": {
                         data: components["schemas"]["Stats"];
                     };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listTroubles: {
+        parameters: {
+            query?: {
+                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                consistency?: components["parameters"]["consistency"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The troubles. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TroubleList"];
                 };
             };
             400: components["responses"]["Invalid"];

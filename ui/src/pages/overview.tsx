@@ -1,6 +1,6 @@
 /* The first page: whether messages flow, what is held up and why, and what was
  * changed before. */
-import type { Page, PublisherPage, Topic } from '../api/schema.ts'
+import type { Page, PublisherPage } from '../api/schema.ts'
 import { Figures } from '../parts/figures.tsx'
 import { Flow } from '../parts/flow.tsx'
 import { Loaded } from '../parts/loaded.tsx'
@@ -9,24 +9,21 @@ import { Name } from '../parts/name.tsx'
 import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
+import { Troubles } from '../parts/troubles.tsx'
 import { now, zone } from '../state/clock.ts'
 import { leaderless } from '../state/connection.ts'
-import { heldUp, useLongestWaiting } from '../state/overall.ts'
+import { heldUp, useLongestWaiting, useTroubles } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { type Series, seriesOf, useStats } from '../state/series.ts'
 import { may, seesAll, session, term } from '../state/session.ts'
 import { lastDay } from '../words/day.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
-import { inboxTrouble } from '../words/inbox.ts'
 import { count, counted, rate } from '../words/number.ts'
-import { recoveryTrouble } from '../words/recovery.ts'
 import { topicPage } from '../words/target.ts'
 
 const changesShown = 12
 const trendPoints = 30
-const topicsWatched = 1000
-const troublesShown = 5
 
 /** How fast the backlog grows, a second, over the last minute. */
 function trend(series: Series | undefined): number {
@@ -155,41 +152,12 @@ function HeldUp(props: { page: PublisherPage }) {
                 <p class="soft">
                     <Mark shape="disc" tone="good" />{' '}
                     {held.length === 0
-                        ? `Nothing. No message is late at ${term(others === 1 ? 'the one publisher' : `any of the ${count(others)} publishers`)}.`
+                        ? `No message is late at ${term(others === 1 ? 'the one publisher' : `any of the ${count(others)} publishers`)}.`
                         : `No message is late at the ${others === 1 ? 'other one' : `${count(others)} others`}.`}{' '}
                     <a href="publishers">{term('All publishers')}</a>
                 </p>
             )}
         </section>
-    )
-}
-
-const troubleOf = (topic: Topic) => inboxTrouble(topic) ?? recoveryTrouble(topic)
-
-/** Messages that an inbox refuses, or that wait at an origin host, are in no backlog. */
-function TopicTroubles() {
-    const topics = useResource<Page<Topic>>('api/topics', { limit: topicsWatched }, { poll: true, on: ['topic'] })
-    const failing = topics.data.value?.data.filter((topic) => troubleOf(topic) !== undefined) ?? []
-    return (
-        <>
-            {failing.slice(0, troublesShown).map((topic) => (
-                <p key={topic.id} class="notice" role="status">
-                    <span>
-                        Topic{' '}
-                        <a href={topicPage(topic.name)}>
-                            <bdi>{topic.name}</bdi>
-                        </a>
-                        : <bdi>{troubleOf(topic)}</bdi>
-                    </span>
-                </p>
-            ))}
-            {failing.length <= troublesShown ? null : (
-                <p class="soft">
-                    Messages do not get into {count(failing.length - troublesShown)} more.{' '}
-                    <a href="topics">All topics</a>
-                </p>
-            )}
-        </>
     )
 }
 
@@ -250,6 +218,8 @@ function Subject(props: { of: Happened }) {
 
 export function Overview() {
     const publishers = useLongestWaiting()
+    const troubles = useTroubles()
+    const held = heldUp(publishers.data.value).map((one) => one.publisher.id)
     const happened =
         useResource<Page<Happened>>('api/history', { limit: 100 }, {
             on: ['publisher', 'circuit', 'topic', 'leader'],
@@ -265,7 +235,7 @@ export function Overview() {
                     leads.
                 </p>
             ) : null}
-            <TopicTroubles />
+            {troubles === undefined ? null : <Troubles list={troubles} shownElsewhere={held} />}
             <Loaded of={publishers}>
                 {(page) =>
                     page.totals.publishers === 0 ? (

@@ -1,9 +1,8 @@
-/* What every page says of the whole: the cluster, whether messages are taken,
+/* What every page says of the whole: the cluster, its troubles,
  * and which publishers are held up. */
 import { effect } from '@preact/signals'
-import type { Cluster, PublisherPage } from '../api/schema.ts'
+import type { Cluster, PublisherPage, TroubleList } from '../api/schema.ts'
 import { health, refusal, type Health } from '../words/health.ts'
-import { fallsBehind, grown, type Growth } from '../words/lag.ts'
 import { standing } from '../words/reason.ts'
 import { now, zone } from './clock.ts'
 import { leaderless, lostSince } from './connection.ts'
@@ -39,19 +38,10 @@ export function heldUp(page: PublisherPage | undefined) {
         .filter((one) => one.standing.held)
 }
 
-const growing = new Map<number, Growth>()
-
-function watchLag(cluster: Cluster): void {
-    for (const member of cluster.members) {
-        growing.set(
-            member.id,
-            grown(growing.get(member.id), member.lag ?? 0, now.peek().getTime()),
-        )
-    }
-}
-
-function falling(): number[] {
-    return [...growing].filter(([, one]) => fallsBehind(one)).map(([id]) => id)
+/** Follows the node's list of troubles; undefined: it gives none now. */
+export function useTroubles(): TroubleList | undefined {
+    const troubles = useResource<TroubleList>('api/troubles', {}, { poll: true, on: ['publisher', 'circuit', 'topic'] })
+    return troubles.problem.value === undefined ? troubles.data.value : undefined
 }
 
 const leaderWaitMs = 500
@@ -64,7 +54,6 @@ export function watchLeader(): Promise<void> {
     effect(() => {
         const seen = cluster.data.value
         if (seen === undefined) return
-        watchLag(seen)
         leaderless.value = seen.leader === null
     })
     return new Promise((done) => {
@@ -79,6 +68,7 @@ export function watchLeader(): Promise<void> {
 export function useHealth(): Health {
     const cluster = useCluster()
     const probe = useResource<string>('readyz/write', {}, { poll: true, anyNode: true })
+    const troubles = useTroubles()
     const refused = probe.problem.value
     return health({
         now: now.value,
@@ -86,7 +76,7 @@ export function useHealth(): Health {
         lostSince: lostSince.value,
         cluster: may('read') && seesAll.value ? cluster.data.value : undefined,
         refused: refused?.status === 503 ? refusal(refused.message) : undefined,
-        falling: falling(),
+        troubles: troubles?.data,
         isCustomer: isCustomer.value,
     })
 }

@@ -65,6 +65,7 @@ export const seesAll = computed(() => (session.value?.topics ?? null) === null)
  * limited to topics, or that may only publish. */
 export function maySee(path: string, query: Record<string, unknown>): boolean {
     if (path === 'api/cluster') return may('read') && seesAll.value
+    if (path === 'api/troubles') return may('read')
     if (path === 'api/links') return may('read') && !isCustomer.value
     if (path === 'api/stats') return seesAll.value || 'topic' in query || 'publisher' in query
     return true

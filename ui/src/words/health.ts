@@ -1,8 +1,8 @@
-/* The line on top of every page: how Postoffice is, in the order of what
- * matters. Plain data in, sentences out. */
-import type { Cluster, Member } from '../api/schema.ts'
+/* The line on top of every page: the worst of the node's troubles. The page itself only knows when
+ * it cannot get that list. Plain data in, sentences out. */
+import type { Cluster, Trouble } from '../api/schema.ts'
 import { moment, type Zone } from './duration.ts'
-import { bytes } from './number.ts'
+import { inCustomersWords } from './portal.ts'
 import type { Mark, Tone } from './reason.ts'
 import { list } from './sentence.ts'
 
@@ -12,8 +12,7 @@ export interface Health {
     /** What is the matter; said in bold. */
     strong: string
     rest: string
-    /** Trouble of Postoffice's own: the line gets a coloured ground, and nothing
-     * is said of publishers. */
+    /** No messages are accepted: the line gets a coloured ground. */
     grave: boolean
 }
 
@@ -22,19 +21,17 @@ export interface Seen {
     zone: Zone
     lostSince: Date | undefined
     cluster: Cluster | undefined
-    /** Why messages are refused; undefined: they are taken. */
+    /** Why the write probe fails; undefined: it passes. */
     refused: string | undefined
-    /** Members whose lag has grown for ten seconds. */
-    falling: number[]
+    /** The worst first; undefined: the list is not known. */
+    troubles: Trouble[] | undefined
     isCustomer?: boolean
 }
 
-const well: Health = {
-    mark: 'disc',
-    tone: 'good',
-    strong: '',
-    rest: 'Postoffice is healthy.',
-    grave: false,
+export const looks: Record<Trouble['severity'], { mark: Mark; tone: Tone }> = {
+    error: { mark: 'triangle', tone: 'bad' },
+    warning: { mark: 'half', tone: 'hold' },
+    info: { mark: 'ring', tone: 'soft' },
 }
 
 /** Whether the node that was asked is in no cluster: it waits, or was removed. */
@@ -48,63 +45,38 @@ export function isOutside(cluster: Cluster): boolean {
     )
 }
 
-const absent = ['unreachable', 'quarantined', 'fetching']
-
-function missing(members: Member[], seen: Seen): Health | undefined {
-    const voters = members.filter((member) => member.role === 'voter')
-    const gone = voters.filter((member) => absent.includes(member.state))
-    const first = gone[0]
-    if (first === undefined) return undefined
-    const spare = Math.floor((voters.length - 1) / 2) - gone.length
-    const since =
-        gone.length > 1 || first.unreachable_since == null
-            ? ''
-            : ` since ${moment(new Date(first.unreachable_since), seen.now, seen.zone)}`
-    const ids = list(gone.map((member) => member.id))
-    const what =
-        gone.length === 1 && first.state !== 'unreachable'
-            ? `Node ${first.id} ${first.state === 'fetching' ? 'gets a copy of the data' : 'takes no part'}.`
-            : gone.length > 1
-              ? `Nodes ${ids} ${gone.every((member) => member.state === 'unreachable') ? 'are missing' : 'take no part'}.`
-              : since === ''
-                ? `Node ${ids} is missing.`
-                : `Node ${ids} has been missing${since}.`
-    return {
-        mark: 'half',
-        tone: 'hold',
-        strong: what,
-        rest: spare > 0 ? 'Nothing is held up by it.' : 'One more failure stops everything.',
-        grave: false,
-    }
+/** Writes "Topic orders"; empty for the cluster. */
+export function subjectOf({ subject }: Trouble, isCustomer: boolean): string {
+    if (subject === 'cluster') return ''
+    const words = isCustomer ? subject.replace(/^publisher/, 'endpoint') : subject
+    return words.charAt(0).toUpperCase() + words.slice(1)
 }
 
-function doubtful(members: Member[], falling: number[]): Health | undefined {
-    const note = (strong: string, rest: string): Health => ({
-        mark: 'half',
-        tone: 'hold',
-        strong,
-        rest,
-        grave: false,
-    })
-    const full = members.find(
-        (member) => member.disk != null && member.disk.free < 2 * member.disk.reserve,
-    )
-    if (full?.disk != null) {
-        return note(
-            `The disk of node ${full.id} is nearly full:`,
-            `${bytes(full.disk.free)} are free; messages are refused below ${bytes(full.disk.reserve)}.`,
-        )
+/** The line has room for two sentences. */
+function told(trouble: Trouble, seen: Seen, grave: boolean): Health {
+    const text = seen.isCustomer === true ? inCustomersWords(trouble.text) : trouble.text
+    const [first = '', second = ''] = text.split(/(?<=\.) /)
+    const subject = subjectOf(trouble, seen.isCustomer === true)
+    return { ...looks[trouble.severity], strong: subject === '' ? first : `${subject}: ${first}`, rest: second, grave }
+}
+
+function leaderless(cluster: Cluster, seen: Seen): Pick<Health, 'strong' | 'rest'> {
+    if (isOutside(cluster)) {
+        return { strong: `Node ${cluster.node} is in no cluster now.`, rest: 'It takes no messages and delivers none.' }
     }
-    if (falling.length > 0) {
-        const many = falling.length > 1
-        return note(`${many ? 'Nodes' : 'Node'} ${list(falling)} ${many ? 'fall' : 'falls'} behind.`, '')
+    const from = cluster.leader_since ?? null
+    const since = from === null ? '' : ` since ${moment(new Date(from), seen.now, seen.zone)}`
+    const gone = cluster.members.filter((member) => member.state === 'unreachable').map((member) => member.id)
+    const back = gone.length === 0 ? 'until the nodes have chosen one' : `until node ${list(gone, 'or')} is back`
+    return {
+        strong: `No node ${since === '' ? 'leads' : 'has led'}${since}.`,
+        rest: `Nothing is taken and nothing delivered ${back}. What was acknowledged is safe.`,
     }
-    return undefined
 }
 
 /** Says how Postoffice is. */
 export function health(seen: Seen): Health {
-    const grave = { mark: 'triangle', tone: 'bad', grave: true } as const
+    const grave = { ...looks.error, grave: true }
     if (seen.lostSince !== undefined && seen.now.getTime() - seen.lostSince.getTime() >= 5000) {
         return {
             ...grave,
@@ -113,39 +85,19 @@ export function health(seen: Seen): Health {
             rest: 'Trying again.',
         }
     }
-    const members = seen.cluster?.members ?? []
-    if (seen.cluster !== undefined && isOutside(seen.cluster)) {
-        return {
-            ...grave,
-            strong: `Node ${seen.cluster.node} is in no cluster now.`,
-            rest: 'It takes no messages and delivers none.',
-        }
-    }
-    if (seen.cluster?.leader === null) {
-        const from = seen.cluster.leader_since ?? null
-        const since = from === null ? '' : ` since ${moment(new Date(from), seen.now, seen.zone)}`
-        const gone = members
-            .filter((member) => member.state === 'unreachable')
-            .map((member) => member.id)
-        const back =
-            gone.length === 0
-                ? 'until the nodes have chosen one'
-                : `until node ${list(gone, 'or')} is back`
-        return {
-            ...grave,
-            strong: `No node ${since === '' ? 'leads' : 'has led'}${since}.`,
-            rest: `Nothing is taken and nothing delivered ${back}. What was acknowledged is safe.`,
-        }
-    }
-    if (seen.refused !== undefined && seen.isCustomer === true) {
-        return { ...grave, strong: 'The service is disturbed.', rest: 'Events may be late.' }
-    }
+    // The list comes from the leader, so it is out of date in these cases.
+    if (seen.cluster?.leader === null) return { ...grave, ...leaderless(seen.cluster, seen) }
+    const worst = seen.troubles?.find((one) => one.severity !== 'info')
     if (seen.refused !== undefined) {
+        if (worst?.kind === 'disk_full') return told(worst, seen, true)
+        if (seen.isCustomer === true) return { ...grave, strong: 'The service is disturbed.', rest: 'Events may be late.' }
         const why = seen.refused === '' ? '.' : `: ${seen.refused.replace(/\.$/, '')}.`
-        // Only the cluster's state tells whether a node leads.
-        return { ...grave, strong: `Messages are refused${why}`, rest: seen.cluster === undefined ? '' : 'Deliveries go on.' }
+        return { ...grave, strong: `Messages are refused${why}`, rest: '' }
     }
-    return missing(members, seen) ?? doubtful(members, seen.falling) ?? well
+    if (worst !== undefined) return told(worst, seen, false)
+    return seen.troubles === undefined
+        ? { ...looks.info, strong: '', rest: 'Postoffice takes messages.', grave: false }
+        : { mark: 'disc', tone: 'good', strong: '', rest: 'Postoffice is healthy.', grave: false }
 }
 
 /** Finds why messages are refused in the answer of the write probe. */

@@ -1,5 +1,5 @@
 /* What is lost with a publisher. */
-import type { Publisher } from '../api/schema.ts'
+import type { Publisher, Topic } from '../api/schema.ts'
 import { count } from './number.ts'
 import { list } from './sentence.ts'
 
@@ -18,4 +18,17 @@ export function losses(of: Counts): string {
             .filter(([, number]) => number > 0)
             .map(([word, number]) => `${count(number)} ${word}`),
     )
+}
+
+/** Says what a pause can cost. */
+export function pauseRisks(
+    publisher: Pick<Publisher, 'expire_after_seconds'>,
+    topic: Pick<Topic, 'max_backlog_bytes' | 'when_full'>,
+): string {
+    const full = topic.when_full === 'drop_oldest' ? 'drops the oldest for good' : 'refuses new messages'
+    const risks = [
+        topic.max_backlog_bytes === null ? '' : `If they fill the topic, it ${full}.`,
+        publisher.expire_after_seconds === null ? '' : 'Those that expire meanwhile become dead letters.',
+    ]
+    return risks.join(' ').trim() || 'Waiting messages are kept.'
 }

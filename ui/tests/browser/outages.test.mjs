@@ -57,7 +57,7 @@ const healthy = (page) => health(page, /^Postoffice is healthy\./)
 test('the leader fails', async (t) => {
     const { cluster, page, leader } = await follower(t, () => 'topics')
     await cluster.kill(leader)
-    await health(page, new RegExp(`Node ${leader + 1} has been missing.*One more failure stops everything`))
+    await health(page, new RegExp(`Node ${leader + 1}: It is missing.*One more failure stops everything`))
     await page.getByRole('link', { name: 'orders' }).waitFor()
     cluster.run(leader)
     await healthy(page)
@@ -111,7 +111,7 @@ test('the disk is full', async (t) => {
     const room = Math.floor(Math.min(2e9, free / 4))
     const { cluster } = await startCluster(1, [`--min-free-bytes=${free - room}`], true)
     const page = await open(t, cluster.nodes[0].url, '', { expected })
-    const nearly = /^The disk of node 1 is nearly full: .* messages are refused below/
+    const nearly = /^Node 1: Its disk is nearly full: there is room for about /
     await health(page, nearly)
     execFileSync('fallocate', ['-l', String(2 * room), join(folder, 'full')])
     await health(page, /Messages are refused: .*disk.* Deliveries go on/)

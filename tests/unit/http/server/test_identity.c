@@ -327,6 +327,7 @@ static const struct customer_route {
     {"GET /api/replays/{id}", "", "", false},
     {"DELETE /api/replays/{id}", "", "", true},
     {"GET /api/history", "?topic=orders", "", false},
+    {"GET /api/troubles", "", "", false},
     {"GET /api/stats", "?topic=orders", "", false},
     {"GET /api/events", "?topic=orders&types=wrong", "", false},
 };

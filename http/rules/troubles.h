@@ -1,0 +1,94 @@
+/* troubles.h - the list of all that keeps messages from getting in or out.
+ *
+ * `postoffice status`, the web admin and the metric postoffice_troubles show this one list, and
+ * decide nothing. A cluster is healthy while the list has neither errors nor warnings.
+ * All troubles are counted, and the first BOUND_TROUBLES of each kind are described.
+ * No I/O, no clock. Thread: one at a time. */
+#ifndef POSTOFFICE_HTTP_TROUBLES_H
+#define POSTOFFICE_HTTP_TROUBLES_H
+
+#include "base/bounds.h"
+#include "base/memory.h"
+
+/* The worst come first. Each has its name, its severity, and the command that lists all of them:
+ *
+ *     error     messages do not get in or out, or are lost
+ *     warning   some are late, or worse may follow
+ *     info      they wait as intended */
+#define TROUBLE_KINDS(X)                                                                           \
+    X(TROUBLE_NO_LEADER, "no_leader", "error", "status")                                           \
+    X(TROUBLE_DISK_FULL, "disk_full", "error", "status")                                           \
+    X(TROUBLE_NOT_WRITABLE, "not_writable", "error", "status")                                     \
+    X(TROUBLE_KEYS_FULL, "keys_full", "error", "status")                                           \
+    X(TROUBLE_DROPPED, "dropped", "error", "topic list")                                           \
+    X(TROUBLE_TOPIC_FULL, "topic_full", "error", "topic list")                                     \
+    X(TROUBLE_INBOX_REFUSES, "inbox_refuses", "error", "topic list --json")                        \
+    X(TROUBLE_SITE_SILENT, "site_silent", "error", "link list --troubled")                         \
+    X(TROUBLE_STUCK, "publisher_stuck", "error", "publisher list --sort oldest_undelivered_at")    \
+    X(TROUBLE_MEMBER_DOWN, "member_down", "warning", "status")                                     \
+    X(TROUBLE_MEMBER_FAULTY, "member_faulty", "warning", "status")                                 \
+    X(TROUBLE_MEMBER_BEHIND, "member_behind", "warning", "status")                                 \
+    X(TROUBLE_DISK_LOW, "disk_low", "warning", "status")                                           \
+    X(TROUBLE_TOPIC_NEARLY_FULL, "topic_nearly_full", "warning", "topic list")                     \
+    X(TROUBLE_RECOVERY, "recovery_fails", "warning", "topic list --json")                          \
+    X(TROUBLE_SITE_LOSS, "site_loss", "warning", "link list --troubled")                           \
+    X(TROUBLE_DEFINITIONS, "definitions", "warning", "status")                                     \
+    X(TROUBLE_PAUSED, "publisher_paused", "warning", "publisher list --state paused")              \
+    X(TROUBLE_LATE, "publisher_late", "warning", "publisher list --sort oldest_undelivered_at")    \
+    X(TROUBLE_AMBIGUOUS, "ambiguous", "warning", "search --state ambiguous")                       \
+    X(TROUBLE_DEAD_LETTERS, "dead_letters", "warning", "publisher list --sort dead")               \
+    X(TROUBLE_LETTERS_EXPIRED, "dead_letters_expired", "info", "search --state discarded")         \
+    X(TROUBLE_CATCHING_UP, "catching_up", "info", "publisher list --sort backlog")                 \
+    X(TROUBLE_NO_PUBLISHER, "no_publisher", "info", "topic list")                                  \
+    X(TROUBLE_SCHEDULED, "scheduled", "info", "search --state scheduled")
+
+enum trouble_kind {
+#define TROUBLE_NAME(name, text, severity, list) name,
+    TROUBLE_KINDS(TROUBLE_NAME)
+#undef TROUBLE_NAME
+        TROUBLE_KIND_COUNT
+};
+
+struct trouble_traits {
+    const char *name;
+    const char *severity;
+    const char *list_command;
+};
+extern const struct trouble_traits trouble_traits[TROUBLE_KIND_COUNT];
+
+/* Members that are zero or empty do not apply. Without a subject it is about the cluster. */
+struct trouble_entry {
+    struct slice topic;
+    uint32_t publisher_id; /* This and the site come with a topic. */
+    struct slice site;
+    uint32_t node_id;
+    uint64_t since_ms;
+    const char *text;    /* Sentences that say what is the matter. */
+    struct slice detail; /* Only this can hold what a person or a target wrote. */
+    const char *advice;  /* The next step. */
+    const char *command; /* The command for that step; NULL: there is none. */
+};
+
+struct trouble_list {
+    struct arena *arena;
+    struct trouble_group {
+        uint64_t count;
+        uint32_t described;
+        struct trouble_entry *entries;
+    } kinds[TROUBLE_KIND_COUNT];
+};
+
+/* The list and its texts live in the arena. */
+struct trouble_list *troubles_new(struct arena *arena);
+
+/* Counts a trouble. Returns its zeroed entry, or NULL if enough of this kind are described. */
+struct trouble_entry *troubles_add(struct trouble_list *list, enum trouble_kind kind);
+
+/* These return a text in the list's arena. The second is "1.5 GiB". */
+const char *troubles_print(struct trouble_list *list, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+const char *troubles_size(struct trouble_list *list, uint64_t bytes);
+/* Returns "5 messages wait." */
+const char *troubles_waiting(struct trouble_list *list, uint64_t count);
+
+#endif

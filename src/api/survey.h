@@ -1,0 +1,61 @@
+/* survey.h - finds the troubles (http/rules/troubles.h), as a part of a read.
+ *
+ *     survey_begin()  the loop    copies what the reader needs
+ *     survey_read()   a reader    all topics, and the publishers that the tally knows to be busy
+ *     survey_end()    the loop    adds what delivery and the cluster know
+ *
+ * For a limited caller it reads only that caller's topics and their publishers. */
+#ifndef POSTOFFICE_API_SURVEY_H
+#define POSTOFFICE_API_SURVEY_H
+
+#include "service_internal.h"
+
+#include "http/rules/troubles.h"
+
+enum { SURVEY_LARGEST = 3 };
+
+/* The publishers to which the store alone gives one kind of trouble. */
+struct suspects {
+    uint64_t count;
+    struct publisher_cursor oldest[BOUND_TROUBLES];
+    struct publisher_view *views; /* Of those. */
+};
+
+struct survey {
+    struct service *service;
+    struct trouble_list *list;
+    uint64_t now_ms;
+    struct slice reach; /* As in struct backend_caller. */
+    enum role role;
+    uint32_t *reach_ids;
+    uint32_t reach_count;
+
+    struct topic_losses *losses; /* By ascending id. */
+    uint32_t loss_count;
+    struct encoder recovered; /* The ids of the topics with recovery, as u32. */
+    struct topic_size {
+        uint32_t id;
+        uint64_t bytes;
+    } largest[SURVEY_LARGEST];
+    /* The last element has those with a young backlog and no trouble. */
+    struct suspects suspects[TROUBLE_KIND_COUNT + 1];
+};
+
+/* The survey lives as long as the read. `caller` is NULL for one that sees everything. */
+struct survey *survey_begin(struct service_read *read, const struct backend_caller *caller);
+int survey_read(struct survey *survey, struct view *view, struct error *error);
+/* Call it after a failed read, too. With `live` it uses what only this node's delivery knows. */
+struct trouble_list *survey_end(struct survey *survey, bool live);
+
+/* survey_topics.c */
+int survey_read_topics(struct survey *survey, struct view *view, struct error *error);
+void survey_add_recoveries(struct survey *survey);
+/* survey_publishers.c */
+int survey_read_publishers(struct survey *survey, struct view *view, struct error *error);
+void survey_add_publishers(struct survey *survey, bool live, bool has_leader);
+/* survey_cluster.c */
+void survey_add_cluster(struct survey *survey, const struct backend_status *status);
+/* survey_sites.c */
+void survey_add_sites(struct survey *survey);
+
+#endif

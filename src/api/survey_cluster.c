@@ -1,0 +1,205 @@
+/* The troubles of the cluster, its members and their disks. A limited caller is only told when
+ * messages are refused. */
+#include "survey.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum {
+    BEHIND_ENTRIES = 10000,           /* As in the alert PostofficeMemberBehind. */
+    KEYS_REFUSAL_KEPT_MS = 60 * 1000, /* Keys expire all the time. */
+};
+
+static void add(struct survey *survey, enum trouble_kind kind, struct trouble_entry entry)
+{
+    struct trouble_entry *place = troubles_add(survey->list, kind);
+    if (place != NULL)
+        *place = entry;
+}
+
+/* ---- Disks ---- */
+
+/* Names what fills the member's disk, and what frees it. */
+static void add_disk(struct survey *survey, enum trouble_kind kind,
+                     const struct backend_member *member, const char *text)
+{
+    struct trouble_list *list = survey->list;
+    const char *sizes = troubles_print(list, "The store takes %s of the disk's %s",
+                                       troubles_size(list, member->store_bytes),
+                                       troubles_size(list, member->disk_total_bytes));
+    const char *command = NULL;
+    for (unsigned i = 0; i < SURVEY_LARGEST; i++) {
+        const struct topic *topic =
+            catalog_topic(survey->service->parts.catalog, survey->largest[i].id);
+        if (topic == NULL)
+            continue;
+        const char *name = (const char *)arena_copy(list->arena, topic->options.name).data;
+        sizes = troubles_print(list, "%s%s %s (%s)", sizes,
+                               command == NULL ? "; the largest topics:" : ",", name,
+                               troubles_size(list, survey->largest[i].bytes));
+        if (command == NULL)
+            command =
+                troubles_print(list, "postoffice topic change %s --retention-seconds N", name);
+    }
+    add(survey, kind,
+        (struct trouble_entry){
+            .node_id = kind == TROUBLE_DISK_LOW ? member->id : 0,
+            .text = troubles_print(list, "%s %s.", text, sizes),
+            .advice = command == NULL
+                          ? "Make room, or raise the limit."
+                          : "Make room or raise the limit, shorten the retention of a large topic, "
+                            "or let its backlog be delivered.",
+            .command = command});
+}
+
+/* Free pages in the store's file count as room, so the free bytes alone do not tell when it ends. */
+static void check_disk(struct survey *survey, const struct backend_member *member)
+{
+    struct trouble_list *list = survey->list;
+    const char *free = troubles_size(list, member->disk_free_bytes);
+    if (member->disk_full)
+        add_disk(survey, TROUBLE_DISK_LOW, member,
+                 troubles_print(list,
+                                "Its disk is full: %s are free. Messages are accepted only while "
+                                "a majority has room.",
+                                free));
+    else if (member->disk_total_bytes > 0 &&
+             member->disk_free_bytes / 2 < member->disk_reserve_bytes)
+        add_disk(survey, TROUBLE_DISK_LOW, member,
+                 member->disk_room_bytes == 0
+                     ? troubles_print(list, "Its disk is nearly full: %s are free.", free)
+                     : troubles_print(list,
+                                      "Its disk is nearly full: there is room for about %s of "
+                                      "further messages.",
+                                      troubles_size(list, member->disk_room_bytes)));
+}
+
+/* ---- Members ---- */
+
+static bool takes_part(const struct backend_member *member)
+{
+    return strcmp(member->state, "leader") == 0 || strcmp(member->state, "follower") == 0;
+}
+
+static const char *consequence(const struct backend_status *status,
+                               const struct backend_member *member)
+{
+    uint32_t voters = 0, present = 0;
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        voters += status->members[i].voter;
+        present += status->members[i].voter && takes_part(&status->members[i]);
+    }
+    if (status->leader_id == 0)
+        return "";
+    return member->voter && present <= voters / 2 + 1 ? " One more failure stops everything."
+                                                      : " Nothing is held up by it.";
+}
+
+static void add_absent(struct survey *survey, const struct backend_status *status,
+                       const struct backend_member *member)
+{
+    struct trouble_entry entry = {.node_id = member->id, .since_ms = member->unreachable_since_ms};
+    if (strcmp(member->state, "unreachable") != 0) {
+        entry.text = strcmp(member->state, "fetching") == 0 ? "It gets a copy of the data."
+                                                            : "It takes no part.";
+        entry.detail = slice_text(member->state_reason != NULL ? member->state_reason : "");
+        entry.advice = "If that lasts, read its log.";
+    } else if (status->leader_id == 0) { /* Only a leader can remove a member. */
+        entry.text = "It is missing.";
+        entry.advice = "Start it: a leader needs a majority of the members.";
+    } else {
+        entry.text = "It is missing.";
+        entry.advice = "Start it, or remove it if it is gone for good.";
+        entry.command = troubles_print(survey->list, "postoffice cluster remove %u", member->id);
+    }
+    entry.text = troubles_print(survey->list, "%s%s", entry.text, consequence(status, member));
+    add(survey, TROUBLE_MEMBER_DOWN, entry);
+}
+
+static void check_member(struct survey *survey, const struct backend_status *status,
+                         const struct backend_member *member)
+{
+    if (!takes_part(member))
+        add_absent(survey, status, member);
+    else if (member->state_reason != NULL)
+        add(survey, TROUBLE_MEMBER_FAULTY,
+            (struct trouble_entry){.node_id = member->id,
+                                   .text = "It has a fault.",
+                                   .detail = slice_text(member->state_reason),
+                                   .advice = "Read its log."});
+    else if (member->lag > BEHIND_ENTRIES)
+        add(survey, TROUBLE_MEMBER_BEHIND,
+            (struct trouble_entry){
+                .node_id = member->id,
+                .text = troubles_print(survey->list, "It is %" PRIu64 " entries behind the leader.",
+                                       member->lag),
+                .advice = "If that lasts, check its disk and its network."});
+}
+
+/* ---- The cluster ---- */
+
+/* Returns whether it has described this node's disk. */
+static bool add_refusal(struct survey *survey, const struct backend_status *status)
+{
+    const char *reason;
+    if (status->leader_id == 0) {
+        add(survey, TROUBLE_NO_LEADER,
+            (struct trouble_entry){
+                .since_ms = status->leader_since_ms,
+                .text = "No node leads, so nothing is accepted and nothing is delivered.",
+                .detail = slice_text(status->halted != NULL ? status->writable_reason : ""),
+                .advice = "Bring a majority of the members up."});
+        return false;
+    }
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        if (status->leader && status->members[i].id == status->node_id &&
+            service_publish_check(survey->service, 0, &reason) == ERR_NO_SPACE) {
+            add_disk(survey, TROUBLE_DISK_FULL, &status->members[i],
+                     troubles_print(survey->list, "Messages are refused: %s. Deliveries go on.",
+                                    reason));
+            return true;
+        }
+    }
+    add(survey, TROUBLE_NOT_WRITABLE,
+        (struct trouble_entry){
+            .text = "Messages are refused.",
+            .detail = slice_text(status->writable_reason != NULL ? status->writable_reason : ""),
+            .advice = "If that lasts, look at the leader's log, disk and load."});
+    return false;
+}
+
+static void check_keys(struct survey *survey)
+{
+    uint64_t refused_ms = survey->service->parts.losses->keys_refused_ms;
+    if (refused_ms != 0 && survey->now_ms < refused_ms + KEYS_REFUSAL_KEPT_MS)
+        add(survey, TROUBLE_KEYS_FULL,
+            (struct trouble_entry){
+                .text =
+                    "Messages with a new idempotency key are refused: no more keys can be kept.",
+                .advice = "Raise --max-idempotency-keys, or wait: a key is kept for 24 hours."});
+}
+
+void survey_add_cluster(struct survey *survey, const struct backend_status *status)
+{
+    if (survey->reach.length > 0 || !limited_sees_sources(survey->role)) {
+        if (!status->writable)
+            add(survey, TROUBLE_NOT_WRITABLE,
+                (struct trouble_entry){.text = "The service is disturbed. Events may be late.",
+                                       .advice = "If that lasts, tell its operator."});
+        return;
+    }
+    bool has_own_disk = !status->writable && add_refusal(survey, status);
+    check_keys(survey);
+    for (const struct backend_member *member = status->members;
+         member < status->members + status->member_count; member++) {
+        check_member(survey, status, member);
+        if (takes_part(member) && !(has_own_disk && member->id == status->node_id))
+            check_disk(survey, member);
+    }
+    if (status->definitions.reason[0] != '\0')
+        add(survey, TROUBLE_DEFINITIONS,
+            (struct trouble_entry){
+                .text = "The file of definitions is not fully applied.",
+                .detail = arena_copy(survey->list->arena, slice_text(status->definitions.reason)),
+                .advice = "Correct the file, or what it conflicts with."});
+}

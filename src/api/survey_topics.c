@@ -1,0 +1,248 @@
+/* The troubles of topics: limits, losses, recovery, and messages that wait for no publisher. */
+#include "survey.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* A topic that is not nearly full has refused a large request, which may not come again. */
+enum { REFUSAL_KEPT_MS = 60 * 1000 };
+
+/* Returns NULL if the trouble is only counted. Texts in an arena end with a NUL. */
+static struct trouble_entry *add(struct survey *survey, enum trouble_kind kind,
+                                 const struct topic *topic)
+{
+    struct trouble_entry *entry = troubles_add(survey->list, kind);
+    if (entry != NULL)
+        entry->topic = arena_copy(survey->list->arena, topic->options.name);
+    return entry;
+}
+
+static const char *name_of(const struct trouble_entry *entry)
+{
+    return (const char *)entry->topic.data;
+}
+
+static void advise_publisher(struct trouble_list *list, struct trouble_entry *entry,
+                             const struct topic *topic)
+{
+    entry->advice = "Create a publisher.";
+    entry->command = troubles_print(
+        list, "postoffice publisher create --topic %s --target URL%s", name_of(entry),
+        topic->options.inbox.kind != INBOX_NONE ? " --body-format original" : "");
+}
+
+/* ---- Limits ---- */
+
+/* Finds the topic's first publisher in this order, without its texts; zeroed: it has none. */
+static int find_first(struct view *view, const struct topic *topic, enum publisher_order order,
+                      struct publisher_view *ret, struct error *error)
+{
+    const struct publisher_query query = {.topic = topic->options.name, .order = order, .limit = 1};
+    struct publisher_page page;
+    struct arena scratch = {0};
+    int rc = query_publisher_page(view, &query, &scratch, &page, error);
+    *ret = rc == 0 && page.count > 0 ? page.publishers[0] : (struct publisher_view){0};
+    arena_close(&scratch);
+    return rc;
+}
+
+/* Adds what keeps the topic's messages, and the step that changes it. */
+static int explain(struct trouble_list *list, struct view *view, const struct topic *topic,
+                   struct trouble_entry *entry, struct error *error)
+{
+    struct publisher_view oldest, deadest = {0};
+    const char *why;
+    int rc = find_first(view, topic, PUBLISHER_BY_AGE, &oldest, error);
+    if (rc == 0 && oldest.counts.backlog == 0)
+        rc = find_first(view, topic, PUBLISHER_BY_DEAD, &deadest, error);
+    if (topic->bytes < topic->options.max_backlog_bytes / 2) {
+        why = "the request was larger than the rest";
+        entry->advice = "Send less at once, or raise max_backlog_bytes.";
+        entry->command = troubles_print(list, "postoffice topic change %s --max-backlog-bytes N",
+                                        name_of(entry));
+    } else if (topic->publishers == 0) {
+        why = "it has no publisher";
+        advise_publisher(list, entry, topic);
+    } else if (oldest.counts.backlog > 0) {
+        why = troubles_print(
+            list, "publisher %u holds its oldest waiting message, with a backlog of %" PRIu64,
+            oldest.publisher.id, oldest.counts.backlog);
+        entry->advice = "Let that publisher deliver, or raise max_backlog_bytes.";
+        entry->command = troubles_print(list, "postoffice publisher show %u", oldest.publisher.id);
+    } else if (deadest.counts.dead > 0) {
+        why = troubles_print(list, "publisher %u holds dead letters: %" PRIu64,
+                             deadest.publisher.id, deadest.counts.dead);
+        entry->advice = "Send them again or discard them, or let them expire.";
+        entry->command = troubles_print(
+            list, "postoffice publisher change %u --dead-letter-seconds N", deadest.publisher.id);
+    } else if (topic->options.when_full == WHEN_FULL_REFUSE) {
+        why = "settled messages stay until their retention is over";
+        entry->advice = "Let it remove them early, or raise max_backlog_bytes.";
+        entry->command = troubles_print(
+            list, "postoffice topic change %s --when-full forget_settled", name_of(entry));
+    } else {
+        why = "its messages are scheduled or ambiguous, or are being removed";
+        entry->advice = "Look at them, or raise max_backlog_bytes.";
+        entry->command = troubles_print(list, "postoffice search --topic %s", name_of(entry));
+    }
+    entry->text = troubles_print(list, "%s It has %s of %s; %s.", entry->text,
+                                 troubles_size(list, topic->bytes),
+                                 troubles_size(list, topic->options.max_backlog_bytes), why);
+    return rc;
+}
+
+static int check_limit(struct survey *survey, struct view *view, const struct topic *topic,
+                       uint64_t refused_ms, struct error *error)
+{
+    bool is_near = topic_is_nearly_full(topic->bytes, topic->options.max_backlog_bytes);
+    bool refuses = refused_ms != 0 && (is_near || survey->now_ms < refused_ms + REFUSAL_KEPT_MS);
+    if (!refuses && !is_near)
+        return 0;
+    struct trouble_entry *entry =
+        add(survey, refuses ? TROUBLE_TOPIC_FULL : TROUBLE_TOPIC_NEARLY_FULL, topic);
+    if (entry == NULL)
+        return 0;
+    entry->text = !refuses  ? "It is nearly full."
+                  : is_near ? "It is full, and refuses messages."
+                            : "It has refused messages for lack of room.";
+    return explain(survey->list, view, topic, entry, error);
+}
+
+/* ---- Losses ---- */
+
+static int compare_losses(const void *id, const void *element)
+{
+    uint32_t wanted = *(const uint32_t *)id;
+    uint32_t found = ((const struct topic_losses *)element)->topic_id;
+    return (wanted > found) - (wanted < found);
+}
+
+static void check_losses(struct survey *survey, const struct topic *topic,
+                         const struct topic_losses *losses)
+{
+    struct trouble_list *list = survey->list;
+    struct trouble_entry *entry;
+    if (loss_lasts(&losses->dropped, survey->now_ms) &&
+        (entry = add(survey, TROUBLE_DROPPED, topic)) != NULL) {
+        entry->since_ms = losses->dropped.first_ms;
+        entry->text = troubles_print(
+            list, "It has dropped %" PRIu64 " undelivered %s to stay below its limit of %s.",
+            losses->dropped.count, losses->dropped.count == 1 ? "message" : "messages",
+            troubles_size(list, topic->options.max_backlog_bytes));
+        entry->advice = "They are lost. To keep the next ones, let its publishers deliver, or "
+                        "raise max_backlog_bytes.";
+        entry->command = troubles_print(list, "postoffice publisher list --topic %s --sort backlog",
+                                        name_of(entry));
+    }
+    if (loss_lasts(&losses->expired, survey->now_ms) &&
+        (entry = add(survey, TROUBLE_LETTERS_EXPIRED, topic)) != NULL) {
+        entry->since_ms = losses->expired.first_ms;
+        entry->text = troubles_print(
+            list, "%" PRIu64 " dead %s discarded after dead_letter_seconds.", losses->expired.count,
+            losses->expired.count == 1 ? "letter was" : "letters were");
+        entry->advice = "They can be sent again while the topic keeps them.";
+        entry->command =
+            troubles_print(list, "postoffice search --topic %s --state discarded", name_of(entry));
+    }
+}
+
+/* ---- All topics ---- */
+
+static void check_waiting(struct survey *survey, const struct topic *topic)
+{
+    struct trouble_list *list = survey->list;
+    struct trouble_entry *entry;
+    if (topic->messages > topic->gone && topic->publishers == 0 &&
+        (entry = add(survey, TROUBLE_NO_PUBLISHER, topic)) != NULL) {
+        entry->text = troubles_print(list, "%s It has no publisher, and retention does not wait.",
+                                     troubles_waiting(list, topic->messages - topic->gone));
+        advise_publisher(list, entry, topic);
+    }
+    if (topic->scheduled > 0 && (entry = add(survey, TROUBLE_SCHEDULED, topic)) != NULL) {
+        entry->text = troubles_print(list, "%s The scheduled time has not come.",
+                                     troubles_waiting(list, topic->scheduled));
+        entry->advice = "Nothing needs to be done.";
+        entry->command =
+            troubles_print(list, "postoffice search --topic %s --state scheduled", name_of(entry));
+    }
+}
+
+static void rank_size(struct survey *survey, const struct topic *topic)
+{
+    struct topic_size size = {topic->id, topic->bytes};
+    for (struct topic_size *at = survey->largest; at < survey->largest + SURVEY_LARGEST; at++) {
+        if (size.bytes > at->bytes) {
+            struct topic_size smaller = *at;
+            *at = size;
+            size = smaller;
+        }
+    }
+}
+
+static int check(struct survey *survey, struct view *view, const struct topic *topic,
+                 struct error *error)
+{
+    const struct topic_losses *losses =
+        bsearch(&topic->id, survey->losses, survey->loss_count, sizeof *losses, compare_losses);
+    if (losses != NULL)
+        check_losses(survey, topic, losses);
+    if (topic->options.recovery_enabled)
+        encoder_u32(&survey->recovered, topic->id);
+    check_waiting(survey, topic);
+    rank_size(survey, topic);
+    return check_limit(survey, view, topic, losses != NULL ? losses->refused_ms : 0, error);
+}
+
+static int check_all(struct survey *survey, struct view *view, struct error *error)
+{
+    uint32_t count = BOUND_LIST_LIMIT;
+    int rc = 0;
+    for (uint32_t after = 0; rc == 0 && count == BOUND_LIST_LIMIT;) {
+        struct arena scratch = {0};
+        struct topic *topics;
+        rc = query_topics(view, after, BOUND_LIST_LIMIT, &scratch, &topics, &count, error);
+        for (uint32_t i = 0; rc == 0 && i < count; i++) {
+            after = topics[i].id;
+            rc = check(survey, view, &topics[i], error);
+        }
+        arena_close(&scratch);
+    }
+    return rc;
+}
+
+int survey_read_topics(struct survey *survey, struct view *view, struct error *error)
+{
+    int rc = survey->reach.length == 0 ? check_all(survey, view, error) : 0;
+    for (uint32_t i = 0; rc == 0 && i < survey->reach_count; i++) {
+        struct arena scratch = {0};
+        struct topic topic;
+        rc = query_topic(view, survey->reach_ids[i], &scratch, &topic, error);
+        if (rc == 0)
+            rc = check(survey, view, &topic, error);
+        else if (rc == ERR_NOT_FOUND) /* The view is older or newer than the catalog. */
+            rc = 0;
+        arena_close(&scratch);
+    }
+    return rc;
+}
+
+void survey_add_recoveries(struct survey *survey)
+{
+    const struct service_parts *parts = &survey->service->parts;
+    for (size_t at = 0; at < survey->recovered.length; at += sizeof(uint32_t)) {
+        const struct topic *topic =
+            catalog_topic(parts->catalog, get_u32(survey->recovered.data + at));
+        struct recovery_status status;
+        struct trouble_entry *entry;
+        if (topic == NULL || !recovery_status(parts->recovery, topic->id, &status) ||
+            status.last_error == NULL || (entry = add(survey, TROUBLE_RECOVERY, topic)) == NULL)
+            continue;
+        entry->text = status.backing_off   ? "Recovery from its origin host fails."
+                      : status.waiting > 0 ? "In recovery, entries stay at its origin host."
+                                           : "Recovery from its origin host is delayed.";
+        entry->detail = slice_text(status.last_error);
+        entry->advice = status.backing_off ? "Repair the host, or correct its URL."
+                                           : "If that lasts, correct it at the host.";
+        entry->command = troubles_print(survey->list, "postoffice topic show %s", name_of(entry));
+    }
+}

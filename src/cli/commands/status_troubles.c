@@ -1,0 +1,151 @@
+#include "status_troubles.h"
+
+#include "src/cli/term/terminal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    SHOWN_MAX = 5,        /* Further troubles of the same kind are only counted. */
+    DETAIL_COLUMNS = 160, /* A target may answer with a whole page. */
+};
+
+static void add_detail(struct encoder *text, const json_t *value)
+{
+    struct encoder detail = {0};
+    value_format(&detail, VALUE_TEXT, value);
+    struct slice shown = terminal_truncate(encoder_slice(&detail), DETAIL_COLUMNS);
+    encoder_print(text, " (%.*s%s)", (int)shown.length, (const char *)shown.data,
+                  shown.length < detail.length ? "..." : "");
+    encoder_close(&detail);
+}
+
+static void add_command(struct encoder *out, const json_t *row, const char *before)
+{
+    if (!json_is_string(json_object_get(row, "command")))
+        return;
+    encoder_print(out, "%s(`", before);
+    value_format(out, VALUE_TEXT, json_object_get(row, "command"));
+    encoder_print(out, "')\n");
+}
+
+/* Writes "SUBJECT, for 5m: TEXT (DETAIL). ADVICE", and the command. */
+static void describe(struct encoder *out, const json_t *trouble)
+{
+    struct slice sentence = slice_text(json_text_of(trouble, "text"));
+    struct encoder text = {0};
+    value_format(&text, VALUE_TEXT, json_object_get(trouble, "subject"));
+    if (json_is_string(json_object_get(trouble, "since"))) {
+        encoder_print(&text, ", for ");
+        value_format(&text, VALUE_AGE, json_object_get(trouble, "since"));
+    }
+    encoder_print(&text, ": ");
+    sentence.length -= sentence.length > 0; /* The detail goes before the full stop. */
+    terminal_escape(&text, sentence);
+    if (json_string_length(json_object_get(trouble, "detail")) > 0)
+        add_detail(&text, json_object_get(trouble, "detail"));
+    encoder_print(&text, ". ");
+    value_format(&text, VALUE_TEXT, json_object_get(trouble, "advice"));
+    terminal_wrap(out, encoder_slice(&text), 2, 4);
+    add_command(out, trouble, "    ");
+    encoder_close(&text);
+}
+
+static void describe_kind(struct encoder *out, const json_t *troubles, const json_t *count)
+{
+    long long shown = 0;
+    size_t i;
+    const json_t *trouble;
+    json_array_foreach(troubles, i, trouble)
+    {
+        if (shown < SHOWN_MAX &&
+            json_equal(json_object_get(trouble, "kind"), json_object_get(count, "kind"))) {
+            describe(out, trouble);
+            shown++;
+        }
+    }
+    if (json_count_of(count, "count") > shown) {
+        encoder_print(out, "  and %lld more like this", json_count_of(count, "count") - shown);
+        add_command(out, count, "  ");
+    }
+}
+
+static void print_list(const json_t *answer)
+{
+    const json_t *counts = json_object_get(answer, "counts");
+    const char *last = "";
+    struct encoder out = {0};
+    size_t i;
+    const json_t *count;
+    if (json_array_size(counts) == 0 ||
+        strcmp(json_text_of(json_array_get(counts, 0), "severity"), "info") == 0)
+        encoder_print(&out, "\nPostoffice is healthy.\n");
+    json_array_foreach(counts, i, count)
+    {
+        const char *severity = json_text_of(count, "severity");
+        if (strcmp(severity, last) != 0)
+            encoder_print(&out, "\n%s:\n",
+                          strcmp(severity, "error") == 0  ? "Errors"
+                          : strcmp(severity, "info") == 0 ? "Notes"
+                                                          : "Warnings");
+        last = severity;
+        describe_kind(&out, json_object_get(answer, "data"), count);
+    }
+    fputs(encoder_text(&out), stdout);
+    encoder_close(&out);
+}
+
+static const struct grid_column waiting_columns[] = {
+    {"PUBLISHER", "id", VALUE_WORD, 0},
+    {"TOPIC", "topic", VALUE_NAME, 0},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"BACKLOG", "backlog", VALUE_NUMBER, 0},
+    {"OLDEST", "oldest_undelivered_at", VALUE_AGE, 2},
+    {"DIAGNOSIS", "diagnosis.text", VALUE_TEXT, 1},
+    {"LAST ERROR", "last_error.text", VALUE_TEXT, 3},
+    {NULL, NULL, VALUE_TEXT, 0},
+};
+
+static struct answer ask(struct client *client, const char *path, bool local)
+{
+    char whole[128];
+    snprintf(whole, sizeof whole, "%s%s", path,
+             !local                      ? ""
+             : strchr(path, '?') != NULL ? "&consistency=local"
+                                         : "?consistency=local");
+    return client_call(client, &(struct client_request){.method = "GET", .path = whole});
+}
+
+static void print_waiting(struct client *client, bool local)
+{
+    struct answer answer =
+        ask(client, "/api/publishers?sort=oldest_undelivered_at&limit=20", local);
+    json_t *waiting = json_array();
+    size_t i;
+    json_t *publisher;
+    json_array_foreach(json_object_get(answer.json, "data"), i, publisher)
+    {
+        if (json_count_of(publisher, "backlog") > 0)
+            json_array_append(waiting, publisher);
+    }
+    if (json_array_size(waiting) > 0) {
+        puts("\nThe oldest backlogs:");
+        grid_print(waiting_columns, waiting);
+    }
+    json_decref(waiting);
+}
+
+bool status_print_troubles(struct client *client, bool local)
+{
+    struct answer answer = ask(client, "/api/troubles", local);
+    if (answer.status == 200) {
+        print_list(answer.json);
+        return true;
+    }
+    puts(answer.status == 404 ? "\nA node before 0.5.0 has no list of troubles: also look at "
+                                "`postoffice topic list'\nand `postoffice link list'."
+                              : "\nThe list of troubles is not available now.");
+    if (answer.status == 404)
+        print_waiting(client, local);
+    return false;
+}
