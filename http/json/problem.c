@@ -154,7 +154,7 @@ void problem_from_code(struct problem *problem, int code, const char *field, con
          * standard text. */
         if (text == NULL || (detail != NULL && code == ERR_INVALID))
             text = words;
-        add(problem, (struct problem_error){.field = field, .text = text});
+        add(problem, (struct problem_error){.field = field, .text = text, .is_missing = named});
     }
 }
 
@@ -196,6 +196,8 @@ static void write_errors(struct json_writer *json, const struct problem *problem
         json_write_begin(json, '{');
         write_pointer(json, &problem->errors[i]);
         json_member_string(json, "detail", problem->errors[i].text);
+        if (problem->errors[i].is_missing)
+            json_member_string(json, "code", "not_found");
         json_write_end(json, '}');
     }
     json_write_end(json, ']');

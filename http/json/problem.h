@@ -39,6 +39,7 @@ struct problem_error {
     struct slice pointer; /* This JSON pointer leads further into it, and may be empty. */
     const char *text;
     enum problem_place place;
+    bool is_missing; /* What the field names does not exist. */
 };
 
 struct problem_warnings {

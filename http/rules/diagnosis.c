@@ -1,9 +1,9 @@
 #include "http/rules/diagnosis.h"
 
 #include "base/json_write.h"
-#include "base/slice_parse.h"
 #include "storage/model/attempt.h"
 #include "storage/model/options.h"
+#include "storage/model/pause.h"
 #include "storage/model/pull.h"
 
 #include <inttypes.h>
@@ -176,16 +176,9 @@ static const char *behaviour(enum attempt_class class)
     }
 }
 
-static bool lacks_descriptors(const struct attempt *error)
-{
-    static const char text[] = "Too many open files";
-    return error->class == ATTEMPT_CONNECT && error->response.length > 0 &&
-           memmem(error->response.data, error->response.length, text, sizeof text - 1) != NULL;
-}
-
 static const char *remedy(const struct attempt *error)
 {
-    if (lacks_descriptors(error))
+    if (error->lacks_descriptors)
         return "Raise the leader's limit of open files.";
     if (error->status == 401 || error->status == 403)
         return "Check the publisher's credentials.";
@@ -231,7 +224,7 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
             "Check the line: a portal or a proxy may answer in place of the centre.";
     if (error->status != 0) {
         print(diagnosis->text, "The target answers %u%s.", error->status, consequence);
-    } else if (needs_token && error->class == ATTEMPT_CONNECT && !lacks_descriptors(error)) {
+    } else if (needs_token && error->class == ATTEMPT_CONNECT && !error->lacks_descriptors) {
         print(diagnosis->text, "The target cannot be reached, or there is no token for it%s.",
               consequence);
         diagnosis->advice = "Check the target, the token server and the credentials.";
@@ -243,8 +236,7 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
 
 static void describe_pause(struct diagnosis *diagnosis, const struct publisher_view *view)
 {
-    struct slice reason = view->publisher.pause_reason;
-    bool is_gone = view->publisher.paused_by.length == 0 && slice_take_prefix(&reason, "gone");
+    bool is_gone = pause_cause(&view->publisher) == PAUSE_GONE;
     print(diagnosis->text, "The publisher is paused%s.",
           is_gone ? ", because its target answered 410 Gone" : "");
     advise(diagnosis, view,
@@ -252,7 +244,7 @@ static void describe_pause(struct diagnosis *diagnosis, const struct publisher_v
                    : "Resume it when the target may get messages.",
            "publisher resume", "");
     if (!is_gone)
-        diagnosis->detail = reason;
+        diagnosis->detail = view->publisher.pause_reason;
 }
 
 static void describe_absence(struct diagnosis *diagnosis, const struct publisher_view *view,

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "http/rules/diagnosis.h"
 #include "storage/apply/restore.h"
+#include "storage/model/pause.h"
 
 #include <stdlib.h>
 
@@ -173,18 +174,11 @@ static void fill_trouble(const struct trouble *trouble, uint64_t now_ms,
         metrics->oldest_age_us = (now_ms - trouble->oldest_ms) * 1000;
 }
 
-/* Returns why Postoffice itself has paused the publisher, or NULL. A person who pauses it again
- * with a reason takes the pause over. */
+/* Returns the label for a pause by Postoffice itself, or NULL. */
 static const char *halt_reason(const struct publisher *publisher)
 {
-    static const char gone[] = "gone";
-    struct slice reason = publisher->pause_reason;
-    if (!publisher->paused || publisher->paused_by.length > 0)
-        return NULL;
-    if (slice_is(reason, RESTORED_REASON))
-        return RESTORED_REASON;
-    return reason.length >= strlen(gone) && memcmp(reason.data, gone, strlen(gone)) == 0 ? gone
-                                                                                         : NULL;
+    static const char *const labels[] = {[PAUSE_GONE] = "gone", [PAUSE_RESTORED] = "restored"};
+    return labels[pause_cause(publisher)];
 }
 
 /* Looks at all publishers, also those that have no other series. */

@@ -4,6 +4,7 @@
 
 #include "backoff.h"
 #include "base/bounds.h"
+#include "storage/model/pause.h"
 
 enum {
     OUTCOMES_MAX = 512, /* In one command. */
@@ -188,7 +189,7 @@ static void log_target(struct pipeline *pipeline, struct pipeline_effects *effec
         effects->circuit = &pipeline->memory.circuit;
     }
     if (pipeline->run == PIPELINE_GONE)
-        effects->pause_reason = "gone: the target answered 410";
+        effects->pause_reason = GONE_REASON;
 }
 
 /* ---- Messages to open ---- */

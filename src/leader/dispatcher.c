@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "base/public_id.h"
+#include "storage/model/attempt.h"
 #include "storage/model/feature_level.h"
 
 #include <inttypes.h>
@@ -231,13 +232,14 @@ static void on_result(void *context, const struct target_result *result)
         LOG_DEBUG("delivery", "an attempt failed", FIELD_U64("publisher", publisher_id),
                   FIELD_TEXT("class", attempt_class_text(attempt->class)),
                   FIELD_U64("status", attempt->status));
-    struct target_result older = *result;
-    struct attempt without_headers;
-    if (attempt->headers.length > 0 &&
-        catalog_identity(dispatcher->parts.catalog)->level < FEATURE_LEVEL_HEADERS) {
-        without_headers = *attempt;
-        without_headers.headers = slice_of(NULL, 0);
-        older.attempt = &without_headers;
+    struct target_result older;
+    struct attempt fitted;
+    uint32_t level = catalog_identity(dispatcher->parts.catalog)->level;
+    if (level < FEATURE_LEVEL_KNOWN) {
+        fitted = *attempt;
+        attempt_fit_level(&fitted, level);
+        older = *result;
+        older.attempt = &fitted;
         result = &older;
     }
     log_failure(leadership_report(dispatcher->leadership, result, clock_wall_ms()), publisher_id,

@@ -239,6 +239,7 @@ static void report(struct http_call *call)
 static void report_unauthorized(struct request *request, const struct oauth_failure *failure)
 {
     const struct attempt attempt = {.class = failure->class,
+                                    .lacks_descriptors = failure->lacks_descriptors,
                                     .started_ms = request->started_ms,
                                     .response = slice_text(failure->text)};
     struct target_result result = {

@@ -9,8 +9,8 @@
 #define POSTOFFICE_STORAGE_RESTORE_H
 
 #include "storage/apply/store.h"
+#include "storage/model/pause.h"
 
-#define RESTORED_REASON "restored" /* The reason of the publishers' pauses. */
 /* While a publisher has that reason, or this topic exists, a watched file of definitions starts
  * neither delivery nor recovery. The topic is created only if the pauses alone would not show the
  * hold: recovery was switched off, or there was nothing to pause. */

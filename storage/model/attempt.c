@@ -4,13 +4,14 @@
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/memory.h"
+#include "feature_level.h"
 
 void attempt_serialize(struct serializer *s, struct attempt *attempt)
 {
     bool has_headers = attempt->headers.length > 0; /* FEATURE_LEVEL_HEADERS */
     serialize_u32(s, &attempt->number);
     serialize_enum(s, &attempt->class, ATTEMPT_CLASS_LAST);
-    SERIALIZE_FLAGS(s, &attempt->maybe_duplicate, &has_headers);
+    SERIALIZE_FLAGS(s, &attempt->maybe_duplicate, &has_headers, &attempt->lacks_descriptors);
     serialize_u16(s, &attempt->status);
     serialize_u64(s, &attempt->started_ms);
     serialize_u32(s, &attempt->duration_ms);
@@ -29,6 +30,14 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit)
     serialize_u32(s, &circuit->step);
     serialize_u64(s, &circuit->next_probe_ms);
     attempt_serialize(s, &circuit->error);
+}
+
+void attempt_fit_level(struct attempt *attempt, uint32_t level)
+{
+    if (level < FEATURE_LEVEL_HEADERS)
+        attempt->headers = slice_of(NULL, 0);
+    if (level < FEATURE_LEVEL_ATTEMPTS)
+        attempt->lacks_descriptors = false;
 }
 
 bool attempt_forget_answer(struct attempt *attempt)

@@ -15,6 +15,8 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit);
 
 /* Replaces the attempt's texts by copies in the arena. */
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
+/* Drops what a member that knows only this feature level could not read. */
+void attempt_fit_level(struct attempt *attempt, uint32_t level);
 /* Drops the text if a target has answered it. Returns whether there was one. */
 bool attempt_forget_answer(struct attempt *attempt);
 

@@ -95,6 +95,7 @@ enum {
     FEATURE_LEVEL_MANY_SITES = 6,
     FEATURE_LEVEL_ROTATION = 6,
     FEATURE_LEVEL_PULL = 6,
+    FEATURE_LEVEL_ATTEMPTS = 6,
     FEATURE_LEVEL_KNOWN = 6, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

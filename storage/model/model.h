@@ -224,6 +224,7 @@ struct attempt {
     uint64_t started_ms;
     uint32_t duration_ms;
     bool maybe_duplicate;
+    bool lacks_descriptors; /* The leader could open no socket (FEATURE_LEVEL_ATTEMPTS). */
     /* Start of the response's body, or the error message. */
     struct slice response;
     /* The request's headers with secrets masked, as a text list of names and values. Empty: nothing

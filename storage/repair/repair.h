@@ -16,8 +16,7 @@
 
 #include "base/codec.h"
 #include "storage/apply/store.h"
-
-#define REPAIR_REASON "damaged" /* The reason of the publishers' pauses. */
+#include "storage/model/pause.h"
 
 struct repair_report {
     uint64_t corrected;

@@ -84,7 +84,9 @@ def test_bad_lines_leave_the_others_alone(shared, name):
     malformed, topic, unknown = (line["error"] for line in found[1:4])
     assert malformed["code"] == "malformed_json"
     assert topic["data"]["errors"] == {"topic": ["is invalid"]}
-    assert topic["errors"] == [{"pointer": "/topic", "detail": "is invalid: it does not exist"}]
+    assert topic["errors"] == [
+        {"pointer": "/topic", "detail": "is invalid: it does not exist", "code": "not_found"}
+    ]
     assert unknown["errors"][0]["pointer"] == "/unknown"
     assert all(line["error"]["request_id"] for line in found[1:5])
     assert count(shared, name) == 2

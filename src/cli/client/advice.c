@@ -58,14 +58,13 @@ static const char *find_list(const struct invocation *invocation, const struct a
                  {"replay", "postoffice replay list"},
                  {"message", "postoffice search"}};
     const json_t *error = json_array_get(json_object_get(answer->json, "errors"), 0);
-    const char *text = json_text_of(error, "detail");
     const char *member = json_text_of(error, "pointer");
     const char *argument = invocation->command->argument_member;
     const char *detail = json_text_of(answer->json, "detail");
     if (json_is_string(json_object_get(error, "parameter")))
         member = json_text_of(error, "parameter");
     member += member[0] == '/';
-    bool missing = strstr(text, "does not exist") != NULL;
+    bool missing = strcmp(json_text_of(error, "code"), "not_found") == 0;
     for (unsigned i = 0; i < sizeof lists / sizeof *lists; i++)
         if ((missing && has_prefix(member, lists[i].subject)) ||
             (answer->status == 404 && has_prefix(detail, lists[i].subject)))

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "retry_after.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -254,6 +255,9 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
         .status = (uint16_t)(answered ? status : 0),
         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
     };
+    int socket_error = exchange->transfer.socket_error;
+    attempt->lacks_descriptors =
+        attempt->class == ATTEMPT_CONNECT && (socket_error == EMFILE || socket_error == ENFILE);
     if (refusal != 0 ||
         (exchange->proxy != NULL && !exchange->not_sent && attempt->class == ATTEMPT_CONNECT))
         attempt->response = slice_text(http_exchange_proxy_text(exchange, code, refusal));

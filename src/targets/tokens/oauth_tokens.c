@@ -38,7 +38,8 @@ struct oauth_token {
     bool is_failed; /* Those who wait are told next turn. */
     bool plain;     /* The token server has taken credentials without form encoding. */
     uint64_t used_ms;
-    enum attempt_class class; /* Of the last failure, like `problem`. */
+    enum attempt_class class; /* These three of the last failure. */
+    bool lacks_descriptors;
     char problem[BOUND_TARGET + 400];
 };
 
@@ -73,7 +74,9 @@ void oauth_tokens_cancel(struct oauth_wait *wait)
  * hands. */
 static void settle(struct oauth_token *token, const char *header)
 {
-    const struct oauth_failure failure = {.class = token->class, .text = token->problem};
+    const struct oauth_failure failure = {.class = token->class,
+                                          .lacks_descriptors = token->lacks_descriptors,
+                                          .text = token->problem};
     char *kept = header == NULL ? NULL : memory_text(header);
     struct oauth_wait *wait;
     uint32_t count = 0;
@@ -143,6 +146,7 @@ static void fail(struct oauth_token *token, const struct attempt *attempt, const
 {
     const char *url = (const char *)token->options.oauth_token_url.data;
     token->class = class_of(attempt);
+    token->lacks_descriptors = attempt->lacks_descriptors;
     /* A query can have a key in it. */
     snprintf(token->problem, sizeof token->problem, "no token from the token server %.*s: %s",
              (int)strcspn(url, "?"), url, why);

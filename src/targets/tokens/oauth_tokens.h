@@ -23,6 +23,7 @@ struct oauth_tokens_parts {
 /* Why there is no token. */
 struct oauth_failure {
     enum attempt_class class;
+    bool lacks_descriptors;
     const char *text; /* Names the token server, and no secret. */
 };
 
