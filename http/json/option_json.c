@@ -230,18 +230,15 @@ static void write_origin(struct json_writer *json, const struct option_info *opt
 
 /* ---- JSON pointers and names of headers ---- */
 
-/* Returns whether this is a JSON pointer (RFC 6901). */
 static bool is_pointer(struct slice text)
 {
-    if (text.length == 0 || text.length > BOUND_INDEXED_POINTER || text.data[0] != '/')
-        return false;
-    for (size_t i = 0; i < text.length; i++) {
-        if (text.data[i] != '~')
-            continue;
-        if (i + 1 == text.length || (text.data[i + 1] != '0' && text.data[i + 1] != '1'))
-            return false;
-    }
-    return true;
+    struct arena arena = {0};
+    struct json_token *tokens;
+    uint32_t count;
+    bool is_valid = text.length > 0 && text.length <= BOUND_INDEXED_POINTER &&
+                    json_pointer_split(text, &arena, UINT32_MAX, &tokens, &count) == 0;
+    arena_close(&arena);
+    return is_valid;
 }
 
 static const char *pointer_fault(struct slice text)

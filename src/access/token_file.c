@@ -6,6 +6,7 @@
 #include "base/codec.h"
 #include "base/hex.h"
 #include "base/slice_parse.h"
+#include "base/timestamp.h"
 #include "base/utf8.h"
 
 #include <errno.h>
@@ -54,27 +55,10 @@ static bool read_digest(struct slice word, uint8_t digest[TOKEN_DIGEST_SIZE])
                       TOKEN_DIGEST_SIZE);
 }
 
-bool token_time_read(const char *text, uint64_t *ret_ms)
-{
-    struct tm parts = {0};
-    const char *end = strptime(text, TOKEN_TIME_FORMAT, &parts);
-    if (end == NULL || *end != '\0')
-        return false;
-    int day = parts.tm_mday;
-    time_t seconds = timegm(&parts); /* It makes 2 March of 30 February. */
-    if (seconds <= 0 || parts.tm_mday != day)
-        return false;
-    *ret_ms = (uint64_t)seconds * 1000;
-    return true;
-}
-
 static bool read_expiry(struct slice word, uint64_t *ret_ms)
 {
-    char text[sizeof "2026-01-31T12:00:00Z"] = "";
-    if (!slice_take_prefix(&word, "expires:") || word.length != sizeof text - 1)
-        return false;
-    memcpy(text, word.data, word.length);
-    return token_time_read(text, ret_ms);
+    return slice_take_prefix(&word, "expires:") && word.length == strlen("2026-01-31T12:00:00Z") &&
+           timestamp_parse(word, TIMESTAMP_START, ret_ms) && *ret_ms != 0;
 }
 
 /* Reads the rest of a line. */

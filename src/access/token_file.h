@@ -31,10 +31,6 @@ void token_list_close(struct token_list *list); /* A zeroed one is fine. */
 /* A comma list, or "*", as a token's topics, in the arena; NULL, or what is wrong with it. */
 const char *token_topics_read(struct slice text, struct arena *arena, struct slice *ret_topics);
 
-#define TOKEN_TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
-/* Reads a time in that format, after 1970. */
-bool token_time_read(const char *text, uint64_t *ret_ms);
-
 /* Adds a line, keeping all others as they are; makes the file when it is missing. As root it gives
  * a new one to the owner of its directory, so that a node which is that user can read it.
  * ERR_EXISTS: the name is taken. */

@@ -138,7 +138,7 @@ static void write_token(struct encoder *out, const struct token *token)
         char text[32];
         struct tm parts;
         time_t seconds = (time_t)(token->expires_ms / 1000);
-        strftime(text, sizeof text, TOKEN_TIME_FORMAT, gmtime_r(&seconds, &parts));
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&seconds, &parts));
         encoder_print(out, " expires:%s", text);
     }
     if (token->may_cancel)

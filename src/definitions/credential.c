@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <xxhash.h>
 
 /* This leaves room for a certificate, its chain, and comments around them. */
 enum { CREDENTIAL_BYTES_MAX = 2 * BOUND_CLIENT_CERTIFICATE };
@@ -39,15 +38,4 @@ json_t *credential_read(const char *path)
     explicit_bzero(decoded.data, decoded.capacity);
     encoder_close(&decoded);
     return found;
-}
-
-struct credential_stamp credential_stamp(const char *path)
-{
-    struct stat file;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
-        return (struct credential_stamp){0};
-    const uint64_t fields[] = {file.st_ino, (uint64_t)file.st_size, (uint64_t)file.st_ctim.tv_sec,
-                               (uint64_t)file.st_ctim.tv_nsec};
-    return (struct credential_stamp){.mark = XXH3_64bits(fields, sizeof fields) | 1,
-                                     .changed_ms = fields[2] * 1000 + fields[3] / 1000000};
 }

@@ -2,13 +2,14 @@
  * API accept and store the same. */
 #include "definitions.h"
 
+#include "base/file_watch.h"
 #include "base/setting_text.h"
 #include "credential.h"
 #include "http/json/publisher_options.h"
-#include "http/rules/publisher_secrets.h"
 #include "http/json/request_body.h"
-#include "http/rules/target.h"
 #include "http/routes/resources.h"
+#include "http/rules/publisher_secrets.h"
+#include "http/rules/target.h"
 #include "src/targets/publisher_rule.h"
 #include "storage/apply/restore.h"
 #include "storage/model/feature_level.h"
@@ -73,7 +74,7 @@ static const char *shown_variable(const char *name)
 /* Records the file's stamp before it is read, so that no later change is missed. */
 static void note_file(struct definition *definition, const char *field, const char *path)
 {
-    struct credential_stamp stamp = credential_stamp(path);
+    struct file_stamp stamp = file_stamp(path);
     if (definition->files == NULL)
         definition->files = json_array();
     json_array_append_new(definition->files, json_pack("{s:s?, s:s?, s:I, s:I}", "field", field,

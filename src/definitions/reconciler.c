@@ -80,13 +80,28 @@ static void read_file(uv_work_t *work)
     definitions_read(reconciler->path, &reconciler->read, &reconciler->error);
 }
 
+static void watch_named_files(struct reconciler *reconciler)
+{
+    json_t *marks = reconciler->read.files;
+    struct watched_file *files = memory_new_zeroed(json_object_size(marks) + 1, sizeof *files);
+    size_t count = 0;
+    const char *path;
+    json_t *mark;
+    json_object_foreach(marks, path, mark)
+    {
+        files[count++] = (struct watched_file){path, (uint64_t)json_integer_value(mark)};
+    }
+    file_watch_set(&reconciler->named, files, count);
+    free(files);
+}
+
 static void on_read(uv_work_t *work, int status)
 {
     struct reconciler *reconciler = work->data;
     (void)status;
     reconciler->working = false;
     if (reconciler->leads)
-        named_files_watch(&reconciler->named, reconciler->read.files);
+        watch_named_files(reconciler);
     if (reconciler->error.code != 0)
         report_error(reconciler);
     else if (reconciler->leads)
@@ -306,7 +321,7 @@ void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop, struct http
     uv_timer_init(loop, &reconciler->timer);
     reconciler->timer.data = reconciler;
     reconciler->work.data = reconciler;
-    named_files_open(&reconciler->named, loop, reconciler_reload, reconciler);
+    file_watch_open(&reconciler->named, loop, reconciler_reload, reconciler);
 }
 
 void reconciler_begin(struct reconciler *reconciler)
@@ -322,7 +337,7 @@ void reconciler_stop(struct reconciler *reconciler)
     reconciler->status = (struct backend_definitions){0};
     reconciler->applied_ms = 0;
     if (reconciler->timer.data != NULL)
-        named_files_watch(&reconciler->named, NULL);
+        file_watch_set(&reconciler->named, NULL, 0);
 }
 
 void reconciler_reload(void *context)
@@ -351,6 +366,6 @@ void reconciler_close(struct reconciler *reconciler)
         end_run(reconciler);
     if (reconciler->timer.data == NULL)
         return;
-    named_files_close(&reconciler->named);
+    file_watch_close(&reconciler->named);
     uv_close((uv_handle_t *)&reconciler->timer, NULL);
 }

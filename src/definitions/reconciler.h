@@ -7,8 +7,8 @@
 #ifndef POSTOFFICE_DEFINITIONS_RECONCILER_H
 #define POSTOFFICE_DEFINITIONS_RECONCILER_H
 
+#include "base/file_watch.h"
 #include "http/server/server.h"
-#include "named_files.h"
 #include "run.h"
 
 struct reconciler {
@@ -33,8 +33,8 @@ struct reconciler {
     uint64_t read_ms; /* When the file was last read, by the wall clock. */
     /* The `read_ms` of the last run that applied all of it. */
     uint64_t applied_ms;
-    struct named_files named;
-    size_t changes; /* The number of changes that this run has made. */
+    struct file_watch named; /* The files that the definitions refer to. */
+    size_t changes;          /* The number of changes that this run has made. */
 };
 
 /* `path` and `server` must live until reconciler_close(). */

@@ -2,7 +2,7 @@
  * nodes, the cluster secrets, the proxy for deliveries, the certificate authorities of targets, and
  * definitions. They are read again when they change, and on SIGHUP. A file that cannot be read
  * changes nothing: a mistake in it neither opens the API nor locks its users out. */
-#include "file_watch.h"
+#include "base/file_watch.h"
 #include "node_internal.h"
 
 #include "base/endpoint.h"
@@ -245,7 +245,7 @@ static void reload_definitions(void *context)
     reconciler_reload(&node->definitions);
 }
 
-enum { WATCHES = 7 };
+enum { WATCHES = 7, FILES_EACH = 3 };
 
 struct node_files {
     struct file_watch watches[WATCHES];
@@ -264,7 +264,7 @@ void node_watch_files(struct node *node)
     bool has_also = cluster_secret_also_path(settings, also, sizeof also);
     const struct {
         void (*reload)(void *node);
-        const char *paths[FILE_WATCH_FILES_MAX];
+        const char *paths[FILES_EACH];
     } all[WATCHES] = {
         {reload_proxy, {settings->target_proxy_file}},
         {reload_authorities, {settings->target_ca, ca_store_system_file()}},
@@ -276,8 +276,15 @@ void node_watch_files(struct node *node)
         {reload_definitions, {settings->definitions}},
     };
     node->files = memory_new_zeroed(1, sizeof *node->files);
-    for (unsigned i = 0; i < WATCHES; i++)
-        file_watch_start(&node->files->watches[i], &node->loop, all[i].paths, all[i].reload, node);
+    for (unsigned i = 0; i < WATCHES; i++) {
+        struct watched_file files[FILES_EACH];
+        size_t count = 0;
+        for (const char *const *path = all[i].paths; path < all[i].paths + FILES_EACH; path++)
+            if (*path != NULL)
+                files[count++] = (struct watched_file){*path, file_stamp(*path).mark};
+        file_watch_open(&node->files->watches[i], &node->loop, all[i].reload, node);
+        file_watch_set(&node->files->watches[i], files, count);
+    }
 }
 
 void node_unwatch_files(struct node *node)

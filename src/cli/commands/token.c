@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/quantity.h"
 #include "base/setting_text.h"
+#include "base/timestamp.h"
 #include "src/access/token_text.h"
 #include "src/cli/client/client.h"
 #include "src/cli/client/path.h"
@@ -27,7 +28,7 @@ static uint64_t expiry_from_flag(const struct invocation *invocation)
         return 0;
     if (quantity_parse(text, QUANTITY_SECONDS, &seconds) && seconds > 0 && seconds <= UINT32_MAX)
         return ((now_ms + 999) / 1000 + seconds) * 1000;
-    if (!token_time_read(text, &expires_ms) || expires_ms <= now_ms)
+    if (!timestamp_parse(slice_text(text), TIMESTAMP_START, &expires_ms) || expires_ms <= now_ms)
         usage_error(invocation,
                     "--expires is '%s', expected a duration such as 1h, or a future time such as "
                     "2036-01-31T12:00:00Z",

@@ -2,7 +2,7 @@
 
 #include "base/slice_parse.h"
 
-#include <time.h>
+#include <curl/curl.h>
 
 enum { SOON_MS = 1000 };
 
@@ -40,20 +40,8 @@ static uint64_t seconds_after(struct slice value, uint64_t now_ms)
     return now_ms + (seconds == 0 ? SOON_MS : seconds * 1000u);
 }
 
-/* Returns whether the text after a date means UTC. Some servers write it otherwise than GMT. */
-static bool is_utc(const char *zone)
-{
-    return *zone == '\0' || strcmp(zone, " GMT") == 0 || strcmp(zone, " UTC") == 0 ||
-           strcmp(zone, " +0000") == 0;
-}
-
 uint64_t retry_after_ms(struct slice value, uint64_t now_ms)
 {
-    static const char *const forms[] = {
-        "%a, %d %b %Y %H:%M:%S", /* IMF-fixdate */
-        "%A, %d-%b-%y %H:%M:%S", /* RFC 850 */
-        "%a %b %d %H:%M:%S %Y",  /* asctime() */
-    };
     char text[64];
     value = slice_trim(value);
     uint64_t after_ms = seconds_after(value, now_ms);
@@ -63,14 +51,8 @@ uint64_t retry_after_ms(struct slice value, uint64_t now_ms)
         return 0;
     memcpy(text, value.data, value.length);
     text[value.length] = '\0';
-    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        struct tm date = {0};
-        const char *end = strptime(text, forms[i], &date);
-        if (end == NULL || !is_utc(end))
-            continue;
-        time_t at = timegm(&date);
-        uint64_t at_ms = at > 0 ? (uint64_t)at * 1000u : 0;
-        return at_ms > now_ms ? at_ms : now_ms + SOON_MS;
-    }
-    return 0;
+    time_t at = curl_getdate(text, NULL);
+    if (at < 0)
+        return 0;
+    return (uint64_t)at * 1000u > now_ms ? (uint64_t)at * 1000u : now_ms + SOON_MS;
 }

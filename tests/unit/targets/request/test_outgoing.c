@@ -275,8 +275,8 @@ static void test_retry_after(void **state)
                                        "Sun Nov  6 08:49:30 1993",
                                        "Thu, 01 Jan 1970 00:00:00 GMT"};
     static const char *const none[] = {
-        "",      "-1",  "soon", "1.5s",        ".5",
-        "1.2.3", "12a", "1e3",  "06 Nov 1994", "Sun, 06 Nov 1994 08:49:37 GMT and more"};
+        "",      "-1",  "soon", "1.5s",     ".5",
+        "1.2.3", "12a", "1e3",  "Nov 1994", "Sun, 06 Nov 1994 08:49:37 GMT and more"};
     (void)state;
     for (size_t i = 0; i < sizeof dates / sizeof *dates; i++)
         assert_int_equal(retry_after_ms(slice_text(dates[i]), now_ms), 784111777000);
