@@ -167,6 +167,13 @@ enum {
     BOUND_RESPONSE_KEPT_OLD = 256,
     /* Request headers that an attempt keeps. Ours take less than half of it. */
     BOUND_HEADERS_KEPT = 2048,
+    /* An answer's headers that a failed attempt keeps: a Location and some ids. */
+    BOUND_ANSWER_HEADERS_KEPT = 512,
+    /* An answer's headers that are looked at for that. */
+    BOUND_ANSWER_HEADERS = 100,
+    BOUND_ANSWER_HEADER_BYTES = 4096,
+    /* Former targets of a publisher, which its row keeps to tell where old attempts went. */
+    BOUND_FORMER_TARGETS = 8,
     /* Classes and statuses by which one publisher's failures are counted, some hundred bytes each:
      * targets answer with a few, whatever is wrong. */
     BOUND_FAILURE_KINDS = 32,

@@ -25,14 +25,15 @@ void attempt_write_error(struct json_writer *json, const struct attempt *attempt
     json_write_end(json, '}');
 }
 
-void headers_write(struct json_writer *json, struct slice headers, bool with_signature)
+static void write_pairs(struct json_writer *json, const char *member, struct slice headers,
+                        bool with_signature)
 {
     struct slice name, value;
     if (headers.length == 0) {
-        json_member_null(json, "headers");
+        json_member_null(json, member);
         return;
     }
-    json_write_name(json, "headers");
+    json_write_name(json, member);
     json_write_begin(json, '{');
     while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0) {
         bool hidden = !with_signature && slice_is(name, "webhook-signature");
@@ -42,7 +43,13 @@ void headers_write(struct json_writer *json, struct slice headers, bool with_sig
     json_write_end(json, '}');
 }
 
-void attempt_write(struct json_writer *json, const struct attempt *attempt, enum role reader)
+void headers_write(struct json_writer *json, struct slice headers, bool with_signature)
+{
+    write_pairs(json, "headers", headers, with_signature);
+}
+
+void attempt_write(struct json_writer *json, const struct attempt *attempt, struct slice target,
+                   enum role reader)
 {
     json_write_begin(json, '{');
     json_member_u64(json, "number", attempt->number);
@@ -52,7 +59,9 @@ void attempt_write(struct json_writer *json, const struct attempt *attempt, enum
     json_member_string(json, "class",
                        attempt->class == ATTEMPT_OK ? NULL : attempt_class_text(attempt->class));
     json_member_boolean(json, "maybe_duplicate", attempt->maybe_duplicate);
+    json_member_text_or_null(json, "target", target);
     json_member_text_or_null(json, "response", attempt->response);
+    write_pairs(json, "response_headers", attempt->answer_headers, false);
     headers_write(json, attempt->headers,
                   reader == ROLE_SUBSCRIBE || reader == ROLE_OPERATE || reader == ROLE_ADMIN);
     json_write_end(json, '}');

@@ -7,7 +7,8 @@
 
 /* Writes the attempt as an object. The signature is masked unless the reader may operate, because
  * with it anybody can repeat the request. */
-void attempt_write(struct json_writer *json, const struct attempt *attempt, enum role reader);
+void attempt_write(struct json_writer *json, const struct attempt *attempt, struct slice target,
+                   enum role reader);
 /* Writes the member `headers` from a text list of names and values; null if it is empty. */
 void headers_write(struct json_writer *json, struct slice headers, bool with_signature);
 /* Appends one clause on why it failed: class, status and the start of the response. Appends nothing

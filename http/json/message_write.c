@@ -15,7 +15,7 @@ static void write_history(struct json_writer *json, const struct delivery *deliv
     json_write_name(json, "history");
     json_write_begin(json, '[');
     for (uint32_t i = 0; i < delivery->history_count; i++)
-        attempt_write(json, &delivery->history[i], reader);
+        attempt_write(json, &delivery->history[i], delivery->targets[i], reader);
     json_write_end(json, ']');
 }
 
@@ -38,6 +38,8 @@ static void write_delivery(struct json_writer *json, const struct message_view *
     bool scheduled = delivery->state == DELIVERY_SCHEDULED;
     json_member_u64(json, "publisher", delivery->publisher_id);
     json_member_text(json, "target", delivery->target);
+    if (delivery->publisher_target.length > 0)
+        json_member_text(json, "publisher_target", delivery->publisher_target);
     json_member_string(json, "type", publisher_type_text(delivery->type));
     json_member_string(json, "state", delivery_state_text(delivery->state));
     json_member_u64(json, "attempts", delivery->attempts);

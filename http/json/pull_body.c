@@ -25,10 +25,39 @@ static void add_errors(struct body_fields *list, uint32_t index, const struct pr
     }
 }
 
+/* Those beyond the bounds are dropped, since a refused result would be repeated for ever. */
+static void read_headers(struct body_fields *fields, struct slice *ret_headers)
+{
+    const struct json_value *object = body_fields_filled(fields, "headers");
+    struct json_value name, value;
+    struct encoder list = {0};
+    if (object == NULL)
+        return;
+    struct json_scan scan = json_scan_of(object->span);
+    bool is_valid = json_scan_enter(&scan, KIND_OBJECT);
+    for (uint32_t count = 0;
+         is_valid && count < BOUND_ANSWER_HEADERS && json_scan_member(&scan, &name, &value);
+         count++) {
+        struct slice name_text, value_text;
+        is_valid = value.kind == KIND_STRING &&
+                   json_value_text(&name, fields->arena, &name_text) == 0 &&
+                   json_value_text(&value, fields->arena, &value_text) == 0;
+        if (is_valid && name_text.length + value_text.length <= BOUND_ANSWER_HEADER_BYTES) {
+            text_list_add(&list, name_text);
+            text_list_add(&list, value_text);
+        }
+    }
+    if (!is_valid)
+        body_fields_expect(fields, "headers", "an object of strings");
+    *ret_headers = arena_copy(fields->arena, encoder_slice(&list));
+    encoder_close(&list);
+}
+
 static void read_result(struct body_fields *list, const struct json_value *item, uint32_t index,
                         struct pull_result *ret_result)
 {
-    static const char *const names[] = {"receipt", "status", "body", "retry_after", NULL};
+    static const char *const names[] = {"receipt", "status",      "body",
+                                        "headers", "retry_after", NULL};
     struct body_fields fields;
     struct problem errors = {0};
     *ret_result = (struct pull_result){0};
@@ -46,6 +75,7 @@ static void read_result(struct body_fields *list, const struct json_value *item,
         body_fields_expect(&fields, "status", "0 or a number from 200 to 599");
     ret_result->status = (uint32_t)number;
     body_fields_text(&fields, "body", BODY_OPTIONAL, SIZE_MAX, &ret_result->body);
+    read_headers(&fields, &ret_result->headers);
     ret_result->has_retry_after =
         body_fields_integer(&fields, "retry_after", 0, UINT32_MAX, &ret_result->retry_after);
     add_errors(list, index, &errors);

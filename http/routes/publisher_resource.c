@@ -250,11 +250,15 @@ void publisher_rotate(struct request *request)
 
 static void on_tested(struct request *request, const struct backend_result *result)
 {
+    struct arena arena = {0};
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, false);
     json_write_name(&json, "test");
-    attempt_write(&json, result->publishers.test, request->caller.role);
+    attempt_write(&json, result->publishers.test,
+                  publisher_target_shown(&result->publishers.all[0].publisher.options, &arena),
+                  request->caller.role);
+    arena_close(&arena);
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);
 }

@@ -6,6 +6,7 @@
 #include "src/leader/level_raise.h"
 #include "src/targets/publisher_rule.h"
 #include "src/targets/request/pubsub_message.h"
+#include "storage/model/attempt.h"
 #include "storage/model/feature_level.h"
 
 static int run_publisher(struct service_read *read, struct view *view, struct error *error)
@@ -224,14 +225,9 @@ struct slice service_pause_reason(const struct service *service)
 /* Copies the attempt for the answer, with its texts behind it. */
 static struct attempt *attempt_keep(const struct attempt *attempt)
 {
-    struct encoder block = {0};
-    encoder_extend(&block, sizeof *attempt);
-    encoder_bytes(&block, attempt->response);
-    encoder_bytes(&block, attempt->headers);
-    struct attempt *kept = (void *)block.data;
+    struct attempt *kept = memory_new(sizeof *kept + attempt_text_bytes(attempt));
     *kept = *attempt;
-    kept->response.data = block.data + sizeof *kept;
-    kept->headers.data = kept->response.data + kept->response.length;
+    attempt_pack_texts(kept, (uint8_t *)(kept + 1));
     return kept;
 }
 

@@ -17,7 +17,7 @@ static void copy_error(struct breaker *breaker, const struct attempt *attempt)
         memcpy(breaker->text, attempt->response.data, length);
     breaker->circuit.error = *attempt;
     breaker->circuit.error.response = slice_of(breaker->text, length);
-    breaker->circuit.error.headers = slice_of(NULL, 0);
+    attempt_drop_headers(&breaker->circuit.error);
 }
 
 static void move(struct breaker *breaker, enum circuit_state state, uint64_t now_ms)

@@ -217,19 +217,11 @@ static void decide(struct pipeline *pipeline, struct slot *slot, const struct ta
 static void copy_texts(struct slot *slot)
 {
     struct attempt *attempt = &slot->outcome.attempt;
-    size_t response = attempt->response.length;
-    size_t headers = attempt->headers.length;
+    size_t bytes = attempt_text_bytes(attempt);
     free(slot->texts);
-    slot->texts = NULL;
-    if (response + headers == 0)
-        return;
-    slot->texts = memory_new(response + headers);
-    if (response > 0)
-        memcpy(slot->texts, attempt->response.data, response);
-    if (headers > 0)
-        memcpy(slot->texts + response, attempt->headers.data, headers);
-    attempt->response = slice_of(slot->texts, response);
-    attempt->headers = slice_of(slot->texts + response, headers);
+    slot->texts = bytes == 0 ? NULL : memory_new(bytes);
+    if (bytes > 0)
+        attempt_pack_texts(attempt, (uint8_t *)slot->texts);
 }
 
 /* A stale connection counts as a failure the second time in a row, so that no receiver can make us

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "src/targets/client/http_call.h"
 #include "src/targets/client/publisher_connections.h"
-#include "src/targets/request/echo_mask.h"
+#include "src/targets/request/kept_answer.h"
 #include "src/targets/request/outgoing.h"
 #include "src/targets/tokens/oauth_tokens.h"
 #include "storage/model/attempt.h"
@@ -59,7 +59,7 @@ struct http_target {
     struct signer *signer;
     struct inbox_verifier *verifier;
     struct encoder sent_headers; /* Of the attempt that is being reported. */
-    struct encoder response;     /* The same. */
+    struct kept_answer answer;   /* The same. */
     struct oauth_tokens *tokens;
     struct publisher_connections *publishers;
     struct request_list live;
@@ -181,25 +181,17 @@ static struct slice sent_headers(struct request *request)
     return encoder_slice(out);
 }
 
-/* Returns the response without the secrets of the request. */
-static struct slice masked_response(struct request *request)
+static void keep_answer(struct request *request)
 {
-    const struct http_exchange *exchange = &request->call.exchange;
-    struct encoder *out = &request->target->response;
-    struct echo_mask mask;
-    echo_mask_begin(&mask, exchange->attempt.response);
-    for (uint32_t i = request->outgoing.public_count; i < request->outgoing.header_count; i++)
-        echo_mask_add_header(&mask, request->headers[i].data);
-    if (request->authorization.length > 0)
-        echo_mask_add_header(&mask, (const char *)request->authorization.data);
-    if (request->url_is_secret) {
-        struct slice url = slice_text(exchange->url);
-        (void)endpoint_take_scheme(&url);
-        echo_mask_add(&mask, slice_text((const char *)url.data + endpoint_authority_length(url)));
-    }
-    out->length = 0;
-    echo_mask_write(&mask, out);
-    return encoder_slice(out);
+    struct http_exchange *exchange = &request->call.exchange;
+    const struct encoder *authorization = &request->authorization;
+    const struct answered_request answered = {
+        .outgoing = &request->outgoing,
+        .authorization = authorization->length > 0 ? (const char *)authorization->data : NULL,
+        .secret_url = request->url_is_secret ? exchange->url : NULL,
+        .is_test = exchange->shows_success};
+    exchange->attempt.answer_headers = encoder_slice(&exchange->answer_headers);
+    kept_answer_take(&request->target->answer, &answered, &exchange->attempt);
 }
 
 static void report(struct http_call *call)
@@ -212,14 +204,13 @@ static void report(struct http_call *call)
     if (status_list_has(encoder_slice(&request->success_statuses), status) &&
         http_exchange_is_sent(exchange)) {
         exchange->attempt.class = ATTEMPT_OK;
-        exchange->attempt.response = slice_of(NULL, 0);
         exchange->hold_until_ms = 0;
     } else if (goes_again(request)) {
         return;
     }
     exchange->attempt.started_ms = request->started_ms;
-    if (exchange->attempt.status != 0 && exchange->attempt.response.length > 0)
-        exchange->attempt.response = masked_response(request);
+    if (exchange->attempt.status != 0)
+        keep_answer(request);
     exchange->attempt.headers = sent_headers(request);
     struct target_result result = {
         .end = exchange->not_sent ? TARGET_NOT_SENT
@@ -390,6 +381,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     encoder_bytes(&request->dead_statuses, send->options->dead_statuses);
     request->call.exchange.success_statuses = encoder_slice(&request->success_statuses);
     request->keeps_headers = send->attempt > 1 || send->test;
+    request->call.exchange.shows_success = send->test;
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = delivery_timeout_ms(send);
@@ -506,7 +498,7 @@ static void http_target_close(struct delivery_target *target, void (*closed)(voi
     signer_free(http->signer);
     inbox_verifier_free(http->verifier);
     encoder_close(&http->sent_headers);
-    encoder_close(&http->response);
+    kept_answer_close(&http->answer);
     oauth_tokens_close(http->tokens, on_tokens_closed, http);
 }
 

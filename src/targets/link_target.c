@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/public_id.h"
 #include "http/wire/gzip.h"
+#include "storage/model/attempt.h"
 #include "storage/model/command.h"
 
 #include <stdlib.h>
@@ -183,7 +184,7 @@ static void on_result(void *context, const struct target_result *given)
     struct slice *refusals = NULL;
     (void)context;
     result.attempt = &attempt;
-    attempt.headers = slice_of(NULL, 0); /* They would be kept once for each message. */
+    attempt_drop_headers(&attempt); /* They would be kept once for each message. */
     if (result.end != TARGET_NOT_SENT && attempt.class == ATTEMPT_OK) {
         refusals = arena_take(&batch->arena, batch->count * sizeof *refusals);
         memset(refusals, 0, batch->count * sizeof *refusals);

@@ -4,10 +4,11 @@
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/memory.h"
-#include "src/targets/request/echo_mask.h"
+#include "src/targets/request/kept_answer.h"
 #include "src/targets/request/outgoing.h"
 #include "storage/model/attempt.h"
 #include "storage/model/options.h"
+#include "base/bounds.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,7 +42,7 @@ struct pull_target {
     struct signer *signer;
     struct inbox_verifier *verifier;
     struct encoder sent_headers; /* Of the attempt that is being reported. */
-    struct encoder response;     /* The same. */
+    struct kept_answer answer;   /* The same. */
     int64_t wall_offset_ms;
 };
 
@@ -129,30 +130,22 @@ static enum attempt_class class_of(const struct publisher_options *options, uint
     return status_list_has(options->success_statuses, status) ? ATTEMPT_OK : classes[status / 100];
 }
 
-/* Returns the start of the body, without the secrets of the request. */
-static struct slice masked_response(struct pull_target *target, const struct outgoing *outgoing,
-                                    struct slice body)
-{
-    const char *line = (const char *)outgoing->headers.data;
-    struct echo_mask mask;
-    echo_mask_begin(&mask, body);
-    for (uint32_t i = 0; i < outgoing->header_count; i++, line += strlen(line) + 1)
-        if (i >= outgoing->public_count)
-            echo_mask_add_header(&mask, line);
-    target->response.length = 0;
-    echo_mask_write(&mask, &target->response);
-    return encoder_slice(&target->response);
-}
-
 static void take_result(struct pull_target *target, struct request *request,
                         const struct pull_result *given)
 {
     uint16_t status = (uint16_t)given->status;
-    struct attempt attempt = {.class = class_of(&request->options, status), .status = status};
+    struct attempt attempt = {.class = class_of(&request->options, status),
+                              .status = status,
+                              .response = given->body,
+                              .answer_headers = given->headers};
     struct target_result result = {.end = TARGET_ATTEMPTED, .answer = given->body};
-    if (attempt.class != ATTEMPT_OK && given->body.length > 0)
-        attempt.response = masked_response(target, &request->outgoing, given->body);
-    else if (status == 0)
+    const struct answered_request answered = {
+        .outgoing = &request->outgoing,
+        .secret_url =
+            request->options.target_is_secret ? (const char *)request->options.target.data : NULL,
+        .is_test = request->send.test};
+    kept_answer_take(&target->answer, &answered, &attempt);
+    if (status == 0 && attempt.response.length == 0)
         attempt.response = slice_text("the receiver cannot reach its service");
     if (attempt.class != ATTEMPT_OK && given->has_retry_after && (status == 429 || status == 503))
         result.hold_until_ms =
@@ -400,6 +393,6 @@ void pull_target_close(struct pull_target *target)
     signer_free(target->signer);
     inbox_verifier_free(target->verifier);
     encoder_close(&target->sent_headers);
-    encoder_close(&target->response);
+    kept_answer_close(&target->answer);
     uv_close((uv_handle_t *)&target->timer, on_closed);
 }

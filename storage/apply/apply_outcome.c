@@ -41,7 +41,7 @@ static void history_add_bounded(struct store *store, struct publisher_state *pub
     if (progress->answer_bytes > most / 2) {
         size_t kept =
             progress->answer_bytes + BOUND_RESPONSE_KEPT_OLD > most ? 0 : BOUND_RESPONSE_KEPT_OLD;
-        attempt.headers.length = 0;
+        attempt_drop_headers(&attempt);
         if (attempt.response.length > kept)
             attempt.response.length = kept;
     }

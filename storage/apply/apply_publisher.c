@@ -1,6 +1,7 @@
 /* Creates, changes, pauses and deletes publishers. */
 #include "storage/apply/apply.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/former_targets.h"
 #include "storage/tables/failure.h"
 
 enum { PAUSE_REASON_MAX = 255 };
@@ -229,6 +230,10 @@ static int update(struct store *store, struct publisher_state *publisher,
     }
     if (!slice_equal(row->options.filter, update->options.filter))
         topic_sweep_again(store, publisher->topic_id, 0, UINT64_MAX);
+    if (store->level >= FEATURE_LEVEL_ATTEMPTS)
+        row->former_targets =
+            former_targets_change(row->former_targets, &row->options, &update->options,
+                                  store->global.clock_ms, &store->arena);
     row->options = update->options;
     row->updated_ms = store->global.clock_ms;
     machine_set_publisher_options(publisher, &row->options);

@@ -281,6 +281,7 @@ struct publisher_row {
     uint64_t paused_ms; /* As in struct publisher. */
     struct slice paused_by;
     struct slice pause_reason;
+    struct slice former_targets; /* storage/model/former_targets.h (FEATURE_LEVEL_ATTEMPTS) */
     struct publisher_options options;
 };
 void publisher_row_encode(struct encoder *out, const struct publisher_row *row);

@@ -9,9 +9,11 @@
 void attempt_serialize(struct serializer *s, struct attempt *attempt)
 {
     bool has_headers = attempt->headers.length > 0; /* FEATURE_LEVEL_HEADERS */
+    bool has_answer_headers = attempt->answer_headers.length > 0;
     serialize_u32(s, &attempt->number);
     serialize_enum(s, &attempt->class, ATTEMPT_CLASS_LAST);
-    SERIALIZE_FLAGS(s, &attempt->maybe_duplicate, &has_headers, &attempt->lacks_descriptors);
+    SERIALIZE_FLAGS(s, &attempt->maybe_duplicate, &has_headers, &attempt->lacks_descriptors,
+                    &has_answer_headers);
     serialize_u16(s, &attempt->status);
     serialize_u64(s, &attempt->started_ms);
     serialize_u32(s, &attempt->duration_ms);
@@ -19,6 +21,10 @@ void attempt_serialize(struct serializer *s, struct attempt *attempt)
     if (has_headers) {
         serialize_string(s, &attempt->headers);
         serialize_check(s, attempt->headers.length > 0);
+    }
+    if (has_answer_headers) {
+        serialize_string(s, &attempt->answer_headers);
+        serialize_check(s, attempt->answer_headers.length > 0);
     }
 }
 
@@ -36,15 +42,17 @@ void attempt_fit_level(struct attempt *attempt, uint32_t level)
 {
     if (level < FEATURE_LEVEL_HEADERS)
         attempt->headers = slice_of(NULL, 0);
-    if (level < FEATURE_LEVEL_ATTEMPTS)
+    if (level < FEATURE_LEVEL_ATTEMPTS) {
         attempt->lacks_descriptors = false;
+        attempt->answer_headers = slice_of(NULL, 0);
+    }
 }
 
 bool attempt_forget_answer(struct attempt *attempt)
 {
-    if (attempt->status == 0 || attempt->response.length == 0)
+    if (attempt->status == 0 || attempt->response.length + attempt->answer_headers.length == 0)
         return false;
-    attempt->response.length = 0;
+    attempt->response.length = attempt->answer_headers.length = 0;
     return true;
 }
 
@@ -52,6 +60,18 @@ void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
 {
     attempt->response = arena_copy(arena, attempt->response);
     attempt->headers = arena_copy(arena, attempt->headers);
+    attempt->answer_headers = arena_copy(arena, attempt->answer_headers);
+}
+
+void attempt_pack_texts(struct attempt *attempt, uint8_t *memory)
+{
+    struct slice *texts[] = {&attempt->response, &attempt->headers, &attempt->answer_headers};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (texts[i]->length > 0)
+            memcpy(memory, texts[i]->data, texts[i]->length);
+        texts[i]->data = memory;
+        memory += texts[i]->length;
+    }
 }
 
 /* 499 is CANCELLED of Google's APIs; 520 and 524 are Cloudflare's. */
@@ -155,7 +175,7 @@ uint64_t attempt_history_text_bytes(const struct attempt_history *history)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < history->count; i++)
-        bytes += history->attempts[i].response.length + history->attempts[i].headers.length;
+        bytes += attempt_text_bytes(&history->attempts[i]);
     return bytes;
 }
 

@@ -15,6 +15,16 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit);
 
 /* Replaces the attempt's texts by copies in the arena. */
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
+static inline size_t attempt_text_bytes(const struct attempt *attempt)
+{
+    return attempt->response.length + attempt->headers.length + attempt->answer_headers.length;
+}
+/* Moves the texts into memory of that size. */
+void attempt_pack_texts(struct attempt *attempt, uint8_t *memory);
+static inline void attempt_drop_headers(struct attempt *attempt)
+{
+    attempt->headers = attempt->answer_headers = slice_of(NULL, 0);
+}
 /* Drops what a member that knows only this feature level could not read. */
 void attempt_fit_level(struct attempt *attempt, uint32_t level);
 /* Drops the text if a target has answered it. Returns whether there was one. */

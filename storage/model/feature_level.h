@@ -34,7 +34,8 @@
  *                     replays; removing messages that a publisher has not examined; filters
  *                     that hold for a retry at all publishers; replays beyond a publisher's cursor;
  *                     origin ids, marks by name, replays for a centre; more links and tokens;
- *                     pull:// targets; the method of publishers; rotating tokens
+ *                     pull:// targets; the method of publishers; rotating tokens;
+ *                     former targets, and an answer's headers in attempts
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the

@@ -193,7 +193,8 @@ struct publisher {
     struct slice pause_reason; /* Empty: none. */
     /* Time of the last pause or resume; 0: never paused. */
     uint64_t paused_ms;
-    struct slice paused_by; /* Who paused it; empty: the system itself. */
+    struct slice paused_by;      /* Who paused it; empty: the system itself. */
+    struct slice former_targets; /* former_targets.h; the catalog has none. */
 };
 
 /* Results of an attempt, as the API names them in `class` of a delivery's history. */
@@ -230,6 +231,8 @@ struct attempt {
     /* The request's headers with secrets masked, as a text list of names and values. Empty: nothing
      * was sent, or they were not kept. */
     struct slice headers;
+    /* Some of the response's headers, in the same form (FEATURE_LEVEL_ATTEMPTS). */
+    struct slice answer_headers;
 };
 
 enum { ATTEMPTS_KEPT = 10 }; /* The first and the last nine. */
@@ -294,7 +297,8 @@ const char *delivery_state_text(enum delivery_state state);
 
 struct delivery {
     uint32_t publisher_id;
-    struct slice target;
+    struct slice target; /* Where it goes; once it is settled, where its last attempt went. */
+    struct slice publisher_target; /* The present one; empty: it is `target`. */
     enum publisher_type type;
     enum delivery_state state;
     bool open;   /* Granted: in flight or about to be sent. */
@@ -310,6 +314,7 @@ struct delivery {
     uint64_t next_attempt_ms;
     bool maybe_duplicate;
     struct attempt history[ATTEMPTS_KEPT]; /* Oldest first. */
+    struct slice targets[ATTEMPTS_KEPT];   /* Of those attempts; empty: it is forgotten. */
     uint32_t history_count;
 };
 

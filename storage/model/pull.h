@@ -35,6 +35,7 @@ struct pull_result {
     struct slice receipt;
     uint32_t status; /* 0: the receiver's service could not be reached. */
     struct slice body;
+    struct slice headers; /* A text list of names and values. */
     bool has_retry_after;
     uint32_t retry_after; /* In seconds. */
     bool is_stale;        /* The leader sets it: nothing waits for this result. */

@@ -3,6 +3,7 @@
  * The state is derived, because a delivery that succeeds has no row of its own. The first rule that
  * applies decides: the position is open; it has a row in `exc`; it is in `out`; it is at or after
  * `next`, and so pending or cancelled; it is parked or filtered out. */
+#include "storage/model/former_targets.h"
 #include "storage/query/query.h"
 #include "storage/query/view.h"
 #include "storage/tables/blocked.h"
@@ -102,25 +103,25 @@ int view_derive(struct view *view, struct progress *progress, uint64_t position,
     return rc;
 }
 
-/* Keeps only the target of the publisher's options, because a page of messages has thousands of
- * deliveries. */
-static int delivery_begin(struct view *view, uint32_t publisher_id, struct arena *arena,
-                          struct delivery *ret_delivery, struct error *error)
+static void find_targets(struct delivery *delivery, struct slice former_targets,
+                         struct arena *arena)
 {
-    struct arena scratch = {0};
-    struct publisher publisher;
-    int rc = view_publisher(view, publisher_id, &scratch, &publisher, error);
-    if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT, "publisher %u is missing", publisher_id);
-    if (rc == 0)
-        *ret_delivery = (struct delivery){
-            .publisher_id = publisher_id,
-            .target = arena_copy(arena, publisher_target_shown(&publisher.options, &scratch)),
-            .type = publisher.options.type,
-            .state = DELIVERY_SCHEDULED,
-        };
-    arena_close(&scratch);
-    return rc;
+    for (uint32_t i = 0; i < delivery->history_count; i++) {
+        struct slice former;
+        const struct attempt *attempt = &delivery->history[i];
+        delivery->targets[i] =
+            attempt->started_ms != 0 &&
+                    former_targets_find(former_targets, attempt->started_ms, &former)
+                ? arena_copy(arena, former)
+                : delivery->target;
+    }
+    /* Only a message that is still to be sent goes to the present one. */
+    if (delivery->history_count > 0 && delivery->state != DELIVERY_PENDING &&
+        delivery->state != DELIVERY_RETRYING &&
+        !slice_equal(delivery->target, delivery->targets[delivery->history_count - 1])) {
+        delivery->publisher_target = delivery->target;
+        delivery->target = delivery->targets[delivery->history_count - 1];
+    }
 }
 
 /* Sets *ret_wanted if the position is at or after the publisher's start. A scheduled message will
@@ -129,16 +130,28 @@ static int delivery_fill(struct view *view, uint32_t publisher_id, uint64_t posi
                          const struct message *message, struct arena *arena,
                          struct delivery *delivery, bool *ret_wanted, struct error *error)
 {
+    struct arena scratch = {0}; /* A page of messages has thousands of deliveries. */
+    struct publisher publisher;
     struct progress progress;
-    int rc = delivery_begin(view, publisher_id, arena, delivery, error);
+    int rc = view_publisher(view, publisher_id, &scratch, &publisher, error);
+    if (rc == ERR_NOT_FOUND)
+        rc = error_set(error, ERR_CORRUPT, "publisher %u is missing", publisher_id);
     if (rc == 0)
         rc = view_progress(view, publisher_id, &progress, error);
-    if (rc != 0)
-        return rc;
-    *ret_wanted = position == 0 || position >= progress.start;
-    if (*ret_wanted && position != 0)
-        rc = view_derive(view, &progress, position, message, arena, delivery, error);
-    progress_close(&progress);
+    if (rc == 0) {
+        *delivery = (struct delivery){
+            .publisher_id = publisher_id,
+            .target = arena_copy(arena, publisher_target_shown(&publisher.options, &scratch)),
+            .type = publisher.options.type,
+            .state = DELIVERY_SCHEDULED,
+        };
+        *ret_wanted = position == 0 || position >= progress.start;
+        if (*ret_wanted && position != 0)
+            rc = view_derive(view, &progress, position, message, arena, delivery, error);
+        find_targets(delivery, publisher.former_targets, arena);
+        progress_close(&progress);
+    }
+    arena_close(&scratch);
     return rc;
 }
 

@@ -128,7 +128,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     feed->bytes += item->message.payload.length + item->message.attributes.length;
     /* Apply writes the attempts again. */
     for (uint32_t i = 0; i < delivery.history_count; i++)
-        feed->bytes += delivery.history[i].response.length + delivery.history[i].headers.length;
+        feed->bytes += attempt_text_bytes(&delivery.history[i]);
     feed->count++;
     return 0;
 }

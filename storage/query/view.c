@@ -107,6 +107,7 @@ int view_publisher(struct view *view, uint32_t id, struct arena *arena,
         .pause_reason = arena_copy(arena, row.pause_reason),
         .paused_ms = row.paused_ms,
         .paused_by = arena_copy(arena, row.paused_by),
+        .former_targets = arena_copy(arena, row.former_targets),
     };
     publisher_options_copy(&ret_publisher->options, arena);
     return 0;

@@ -21,7 +21,7 @@ static void own_response(struct attempt *attempt, uint8_t **text)
     if (length > 0)
         memmove(*text, attempt->response.data, length);
     attempt->response = length > 0 ? slice_of(*text, length) : slice_of("", 0);
-    attempt->headers = slice_of(NULL, 0);
+    attempt_drop_headers(attempt);
 }
 
 void progress_close(struct progress *progress)

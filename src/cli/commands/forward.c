@@ -237,10 +237,12 @@ static void shrink_results(struct forwarder *forwarder, const struct channel *ch
     struct forward_job *first = TAILQ_FIRST(&channel->results);
     if (first == NULL)
         return;
-    if (TAILQ_NEXT(first, link) == NULL)
+    if (TAILQ_NEXT(first, link) == NULL) {
         first->response.length /= 4;
-    else
+        first->headers.length = 0;
+    } else {
         forwarder->results_bytes_max = channel->body.length / 4;
+    }
 }
 
 static void end_poll(struct forwarder *forwarder, struct channel *channel, CURLcode code,

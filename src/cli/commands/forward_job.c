@@ -7,6 +7,7 @@
 #include "base/json_write.h"
 #include "src/cli/term/terminal.h"
 #include "src/targets/request/header_rule.h"
+#include "src/targets/request/kept_answer.h"
 #include "storage/model/attempt.h"
 #include "storage/model/link_request.h"
 #include "storage/model/pull.h"
@@ -82,7 +83,7 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     job->field_count = job->response.length = 0;
     job->is_late = false;
     job->retry_seconds = job->status = 0;
-    job->failure = slice_of(NULL, 0);
+    job->failure = job->headers = slice_of(NULL, 0);
     while (good && json_scan_member(&scan, &name, &value)) {
         if (json_value_is(&name, "receipt"))
             good = read_text(job, &value, &job->receipt);
@@ -109,6 +110,11 @@ static bool is_link(const struct forward_job *job)
 {
     int at = head_find(job->head.fields, job->head.field_count, "content-type");
     return at >= 0 && slice_is(job->head.fields[at].value, LINK_CONTENT_TYPE);
+}
+
+static bool is_test(const struct forward_job *job)
+{
+    return head_find(job->head.fields, job->head.field_count, "postoffice-test") >= 0;
 }
 
 /* ---- Its call ---- */
@@ -185,6 +191,7 @@ static void begin_call(struct forward_job *job, struct slice url)
     exchange->answer = &job->response;
     exchange->body_bytes_max = RESPONSE_BYTES_MAX;
     exchange->fresh = false;
+    exchange->shows_success = is_test(job);
     publisher_connections_prepare(job->service->reuse, SERVICE_ID, exchange);
     http_call_begin(&job->call, url);
 }
@@ -229,8 +236,10 @@ void forward_job_end(struct forward_job *job)
         job->status = attempt->status;
         if (exchange->hold_until_ms > now_ms)
             job->retry_seconds = (exchange->hold_until_ms - now_ms + 999) / 1000;
-        if (!is_link(job) && (job->status < 300 || job->response.length > BOUND_RESPONSE_KEPT))
-            job->response.length = job->status < 300 ? 0 : BOUND_RESPONSE_KEPT;
+        size_t kept = job->status < 300 && !exchange->shows_success ? 0 : BOUND_RESPONSE_KEPT;
+        if (!is_link(job) && job->response.length > kept)
+            job->response.length = kept;
+        job->headers = encoder_slice(&exchange->answer_headers);
     } else if (attempt->status == 0 && !attempt_may_have_arrived(attempt)) {
         fail(job, 0, attempt->response);
     } else {
@@ -256,6 +265,27 @@ void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool h
                   now_ms - job->began_ms);
 }
 
+/* Only those that the node keeps, because the line may be metered. */
+static void write_headers(const struct forward_job *job, struct json_writer *json)
+{
+    struct slice rest = job->headers, name, value;
+    size_t bytes = 0;
+    while (text_list_next(&rest, &name) == 0 && text_list_next(&rest, &value) == 0) {
+        if (!(job->call.exchange.shows_success || kept_answer_has_header(name)) ||
+            bytes + name.length + value.length > BOUND_RESPONSE_KEPT || name.length == 0)
+            continue;
+        if (bytes == 0) {
+            json_write_name(json, "headers");
+            json_write_begin(json, '{');
+        }
+        bytes += name.length + value.length;
+        json_write_name_slice(json, name);
+        json_write_text(json, value);
+    }
+    if (bytes > 0)
+        json_write_end(json, '}');
+}
+
 void forward_job_write_result(const struct forward_job *job, struct encoder *out)
 {
     struct json_writer json = json_writer_of(out);
@@ -264,6 +294,7 @@ void forward_job_write_result(const struct forward_job *job, struct encoder *out
     json_member_u64(&json, "status", job->status);
     if (job->response.length > 0)
         json_member_text(&json, "body", encoder_slice(&job->response));
+    write_headers(job, &json);
     if (job->retry_seconds > 0)
         json_member_u64(&json, "retry_after", job->retry_seconds);
     json_write_end(&json, '}');

@@ -34,6 +34,7 @@ struct forward_job {
     struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
+    struct slice headers; /* Of the response: a text list in `call`. */
 };
 
 /* Reads one element of a poll's `data`. Returns false if it is no request. */

@@ -62,15 +62,15 @@ static void print_text(const json_t *text)
     encoder_close(&escaped);
 }
 
-static void show_headers(const json_t *attempt)
+static void show_headers(const json_t *attempt, const char *member, const char *words)
 {
-    json_t *headers = json_object_get(attempt, "headers");
+    json_t *headers = json_object_get(attempt, member);
     struct encoder out = {0};
     const char *name;
     json_t *value;
     if (!json_is_object(headers))
         return;
-    encoder_print(&out, "\nattempt %lld was sent with", json_count_of(attempt, "number"));
+    encoder_print(&out, "\nattempt %lld %s", json_count_of(attempt, "number"), words);
     json_object_foreach(headers, name, value)
     {
         encoder_print(&out, "\n  %s: ", name);
@@ -78,6 +78,23 @@ static void show_headers(const json_t *attempt)
     }
     puts(encoder_text(&out));
     encoder_close(&out);
+}
+
+static void show_other_targets(const json_t *delivery, const json_t *history)
+{
+    size_t i;
+    json_t *attempt;
+    json_array_foreach(history, i, attempt)
+    {
+        const json_t *target = json_object_get(attempt, "target");
+        struct encoder out = {0};
+        if (target == NULL || json_equal(target, json_object_get(delivery, "target")))
+            continue;
+        terminal_escape(&out, slice_text(json_is_string(target) ? json_string_value(target)
+                                                                : "an earlier target"));
+        printf("attempt %lld went to %s\n", json_count_of(attempt, "number"), encoder_text(&out));
+        encoder_close(&out);
+    }
 }
 
 static void show_delivery(const json_t *delivery, bool with_headers)
@@ -89,8 +106,13 @@ static void show_delivery(const json_t *delivery, bool with_headers)
         print_text(json_object_get(explanation, "text"));
     if (json_array_size(history) > 0)
         grid_print(attempt_columns, history);
-    for (size_t i = 0; with_headers && i < json_array_size(history); i++)
-        show_headers(json_array_get(history, i));
+    show_other_targets(delivery, history);
+    for (size_t i = 0; i < json_array_size(history); i++) {
+        if (with_headers)
+            show_headers(json_array_get(history, i), "headers", "was sent with");
+        if (with_headers || i + 1 == json_array_size(history))
+            show_headers(json_array_get(history, i), "response_headers", "was answered with");
+    }
 }
 
 static void show_deliveries(const json_t *deliveries, bool with_headers)

@@ -136,6 +136,20 @@ static bool is_refused_early(struct http_exchange *exchange)
     return true;
 }
 
+static void keep_header(struct http_exchange *exchange, struct slice line)
+{
+    const uint8_t *colon = memchr(line.data, ':', line.length);
+    if (colon == NULL || line.length > BOUND_ANSWER_HEADER_BYTES ||
+        exchange->answer_header_count == BOUND_ANSWER_HEADERS)
+        return;
+    struct slice name = slice_of(line.data, (size_t)(colon - line.data));
+    if (memchr(name.data, ' ', name.length) != NULL) /* The status line, or a folded one. */
+        return;
+    exchange->answer_header_count++;
+    text_list_add(&exchange->answer_headers, name);
+    text_list_add(&exchange->answer_headers, slice_trim(slice_after(line, name.length + 1)));
+}
+
 /* Called for each header line, and for those of interim responses (1xx). */
 static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
 {
@@ -145,6 +159,8 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
     exchange->headers_seen += length;
     if (exchange->headers_seen > BOUND_RESPONSE_READ)
         return 0;
+    if (http_exchange_status(exchange) >= (exchange->shows_success ? 200 : 300))
+        keep_header(exchange, line);
     if (slice_take_prefix(&line, "retry-after:") && line.length <= sizeof exchange->retry_after) {
         memcpy(exchange->retry_after, line.data, line.length);
         exchange->retry_after_length = line.length;
@@ -388,6 +404,8 @@ static void reset_state(struct http_exchange *exchange)
     exchange->response_length = 0;
     exchange->response_seen = 0;
     exchange->headers_seen = 0;
+    exchange->answer_headers.length = 0;
+    exchange->answer_header_count = 0;
     exchange->retry_after_length = 0;
     exchange->transfer.idle_ms_max = idle_ms_of(exchange);
     exchange->error[0] = '\0';
@@ -605,6 +623,7 @@ void http_exchange_close(struct http_exchange *exchange)
     assert(!exchange->in_loop);
     carried_free(&exchange->carried);
     encoder_close(&exchange->head);
+    encoder_close(&exchange->answer_headers);
     curl_easy_cleanup(exchange->transfer.easy);
     curl_share_cleanup(exchange->names);
     curl_url_cleanup(exchange->parsed);

@@ -79,9 +79,12 @@ struct http_exchange {
      * Reading ends behind body_bytes_max, or a bound if that is 0. */
     struct encoder *answer;
     size_t body_bytes_max;
+    bool shows_success; /* The result has the body and headers of a 2xx, too. */
 
     /* The result: class, status, duration and response. */
     struct attempt attempt;
+    /* Those of a response that is shown, as a text list of names and values. */
+    struct encoder answer_headers;
     /* From Retry-After of a 429 or 503, in wall-clock milliseconds; or 0. */
     uint64_t hold_until_ms;
     bool stale;    /* A reused connection broke or stalled before any response, or the target has
@@ -130,6 +133,7 @@ struct http_exchange {
     size_t response_length;
     size_t response_seen;
     size_t headers_seen;
+    uint32_t answer_header_count;
     char retry_after[64];
     size_t retry_after_length;
     char error[CURL_ERROR_SIZE];

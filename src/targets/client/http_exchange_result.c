@@ -263,7 +263,7 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
         attempt->response = slice_text(http_exchange_proxy_text(exchange, code, refusal));
     else if (!answered)
         attempt->response = slice_text(http_exchange_failure_text(exchange, code));
-    else if (attempt->class != ATTEMPT_OK)
+    else if (attempt->class != ATTEMPT_OK || exchange->shows_success)
         attempt->response = slice_of(exchange->response, exchange->response_length);
     exchange->hold_until_ms = answered ? hold_until_ms(exchange, status) : 0;
     return true;

@@ -21,6 +21,8 @@ import { place } from '../words/target.ts'
 export const open = new Set(['pending', 'retrying', 'scheduled'])
 const decided = new Set(['dead', 'ambiguous', 'discarded'])
 
+const placeThen = (target: string | null): string => (target === null || target === '' ? 'an earlier target' : place(target))
+
 async function decide(message: Message, delivery: Delivery, action: string): Promise<void> {
     await ask(`api/messages/${message.id}/${action}`, {
         method: 'POST',
@@ -84,7 +86,7 @@ function Decisions(props: { message: Message; delivery: Delivery }) {
     )
 }
 
-function Tried(props: { attempt: Attempt; before: Attempt | undefined }) {
+function Tried(props: { attempt: Attempt; before: Attempt | undefined; target: string }) {
     const { attempt, before } = props
     const [what, words] = outcome(attempt.status, attempt.class)
     const missing = before === undefined ? 0 : attempt.number - before.number - 1
@@ -110,6 +112,12 @@ function Tried(props: { attempt: Attempt; before: Attempt | undefined }) {
                     {attempt.maybe_duplicate ? (
                         <span class="soft"> marked as a possible duplicate</span>
                     ) : null}
+                    {attempt.target === undefined || (attempt.target ?? '') === props.target ? null : (
+                        <span class="soft">
+                            {' '}
+                            at <bdi>{placeThen(attempt.target)}</bdi>
+                        </span>
+                    )}
                 </span>
                 <span class="soft">{duration(attempt.duration_ms)}</span>
                 {attempt.response === null || attempt.response === '' ? null : (
@@ -139,7 +147,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                 <h3>
                     <Mark shape={shape} tone={tone} />{' '}
                     <a href={`publishers/${delivery.publisher}`} title={delivery.target}>
-                        <bdi>{place(delivery.target)}</bdi>
+                        <bdi>{placeThen(delivery.target)}</bdi>
                     </a>
                 </h3>
                 <Decisions {...props} />
@@ -155,7 +163,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
             {!failedBefore ? null : (
                 <ol class="tries">
                     {history.map((attempt, index) => (
-                        <Tried key={attempt.number} attempt={attempt} before={history[index - 1]} />
+                        <Tried key={attempt.number} attempt={attempt} before={history[index - 1]} target={delivery.target} />
                     ))}
                     {!open.has(delivery.state) ? null : (
                         <li class="next">
