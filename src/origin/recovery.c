@@ -633,7 +633,8 @@ struct recovery *recovery_new(const struct recovery_parts *parts)
                                           .allows = allows,
                                           .ca_store = parts->ca_store,
                                           .http2_targets = &recovery->http2_targets};
-    recovery->calls = curl_loop_new(parts->loop, POLLS_MAX, parts->sockets, http_call_finished);
+    recovery->calls =
+        curl_loop_new(parts->loop, POLLS_MAX, parts->sockets, http_exchange_curl_finished);
     TAILQ_INIT(&recovery->hosts);
     uv_timer_init(parts->loop, &recovery->timer);
     recovery->timer.data = recovery;

@@ -523,8 +523,8 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
                             .ca_store = parts->ca_store,
                             .http2_targets = &http->http2_targets,
                             .proxy = parts->proxy};
-    http->loop =
-        curl_loop_new(parts->loop, (long)parts->requests_max, parts->sockets, http_call_finished);
+    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max, parts->sockets,
+                               http_exchange_curl_finished);
     const struct oauth_tokens_parts tokens = {.loop = parts->loop,
                                               .calls = http->loop,
                                               .resolver = parts->resolver,

@@ -621,8 +621,8 @@ struct delivery_target *pubsub_target_new(const struct pubsub_target_parts *part
     TAILQ_INIT(&target->spare);
     uv_timer_init(parts->loop, &target->flush);
     target->flush.data = target;
-    target->calls =
-        curl_loop_new(parts->loop, (long)parts->requests_max, parts->sockets, http_call_finished);
+    target->calls = curl_loop_new(parts->loop, (long)parts->requests_max, parts->sockets,
+                                  http_exchange_curl_finished);
     const struct google_token_parts token = {.loop = parts->loop,
                                              .calls = target->calls,
                                              .resolver = parts->resolver,

@@ -16,7 +16,8 @@ void forward_service_open(struct forward_service *service, uint32_t requests_max
         .ca_store = ca_store,
         .http2_targets = &service->http2_targets};
     service->resolver = resolver_new(loop);
-    service->calls = curl_loop_new(loop, requests_max, &service->sockets, http_call_finished);
+    service->calls =
+        curl_loop_new(loop, requests_max, &service->sockets, http_exchange_curl_finished);
     service->reuse = publisher_connections_new(loop);
 }
 

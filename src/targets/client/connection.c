@@ -181,7 +181,7 @@ static struct connection *take_idle(struct connections *all, const struct connec
 
 /* ---- Timeouts ---- */
 
-static void end(struct carried *carried, CURLcode code);
+static void end(struct carried *carried, enum request_end code);
 static void finish_request(struct connection *connection);
 
 static void set_timeout(struct carried *carried, uint64_t at_ms)
@@ -195,7 +195,7 @@ static void on_timeout(struct timer *timeout)
     if (carried->answered)
         finish_request(carried->connection);
     else
-        end(carried, carried->code != CURLE_OK ? carried->code : CURLE_OPERATION_TIMEDOUT);
+        end(carried, carried->code != REQUEST_COMPLETE ? carried->code : REQUEST_TIMED_OUT);
 }
 
 /* ---- Ends ---- */
@@ -215,10 +215,10 @@ static bool says_more(struct connection *connection)
 
 /* Returns whether a connection can carry another request: both sides have said everything, or
  * nothing. */
-static bool can_be_kept(const struct carried *carried, CURLcode code)
+static bool can_be_kept(const struct carried *carried, enum request_end code)
 {
-    bool unused = code == CURLE_ABORTED_BY_CALLBACK && carried->sent == 0;
-    bool done = code == CURLE_OK && carried->answer.keeps && is_written(carried);
+    bool unused = code == REQUEST_HELD_BACK && carried->sent == 0;
+    bool done = code == REQUEST_COMPLETE && carried->answer.keeps && is_written(carried);
     return carried->idle_ms_max > 0 && (unused || done) && !says_more(carried->connection);
 }
 
@@ -236,7 +236,7 @@ static void part(struct carried *carried, bool keep)
         connection_close(connection);
 }
 
-static void end(struct carried *carried, CURLcode code)
+static void end(struct carried *carried, enum request_end code)
 {
     part(carried, can_be_kept(carried, code));
     carried->port->ended(carried, code);
@@ -343,12 +343,12 @@ static void finish_request(struct connection *connection)
     carried->answered = true;
     if (is_broken(connection) || !write_request(connection)) {
         snprintf(
-            carried->error, CURL_ERROR_SIZE,
+            carried->error, CONNECTION_ERROR_SIZE,
             "the target answered %u, and closed the connection before it had the whole request",
             carried->answer.status);
-        end(carried, CURLE_SEND_ERROR);
+        end(carried, REQUEST_BROKEN);
     } else if (carried_has_arrived(carried)) {
-        end(carried, CURLE_OK);
+        end(carried, REQUEST_COMPLETE);
     } else {
         set_timeout(carried, clock_ms() + ARRIVAL_CHECK_MS);
     }
@@ -379,9 +379,9 @@ static void describe_failure(const struct connection *connection, struct carried
 {
     const char *reason = ERR_reason_error_string(ERR_peek_error());
     if (connection->tls != NULL && reason != NULL)
-        snprintf(carried->error, CURL_ERROR_SIZE, "TLS: %s", reason);
+        snprintf(carried->error, CONNECTION_ERROR_SIZE, "TLS: %s", reason);
     else
-        snprintf(carried->error, CURL_ERROR_SIZE, "Recv failure: %s", strerror(errno));
+        snprintf(carried->error, CONNECTION_ERROR_SIZE, "Recv failure: %s", strerror(errno));
 }
 
 /* Takes the end of a response. */
@@ -395,7 +395,7 @@ static void end_answer(struct connection *connection)
         return;
     }
     carried->was_cut = !has_arrived;
-    end(carried, CURLE_OK);
+    end(carried, REQUEST_COMPLETE);
 }
 
 /* Ends the request of a connection from which nothing more comes. */
@@ -408,10 +408,8 @@ static void end_early(struct connection *connection, bool broke)
         end_answer(connection);
         return;
     } else
-        snprintf(carried->error, CURL_ERROR_SIZE, "%s", carried->answer.fault);
-    end(carried, carried->answer.status != 0 ? CURLE_PARTIAL_FILE
-                 : broke                     ? CURLE_RECV_ERROR
-                                             : CURLE_GOT_NOTHING);
+        snprintf(carried->error, CONNECTION_ERROR_SIZE, "%s", carried->answer.fault);
+    end(carried, REQUEST_BROKEN);
 }
 
 /* Returns whether there is more to read at once. */
@@ -438,15 +436,15 @@ static bool read_answer(struct connection *connection)
         return false;
     }
     if (ended == RESPONSE_INVALID)
-        snprintf(carried->error, CURL_ERROR_SIZE, "%s", carried->answer.fault);
-    end(carried, ended == RESPONSE_REFUSED ? CURLE_WRITE_ERROR : CURLE_WEIRD_SERVER_REPLY);
+        snprintf(carried->error, CONNECTION_ERROR_SIZE, "%s", carried->answer.fault);
+    end(carried, ended == RESPONSE_REFUSED ? REQUEST_TRUNCATED : REQUEST_FAILED);
     return false;
 }
 
 /* ---- Beginnings ---- */
 
 /* Ends the request in the next turn of the loop. */
-static void end_later(struct carried *carried, CURLcode code)
+static void end_later(struct carried *carried, enum request_end code)
 {
     carried->code = code;
     set_timeout(carried, 1);
@@ -460,7 +458,7 @@ static bool begin(struct connection *connection)
     connection->used = true;
     carried->began = carried->port->allows(carried);
     if (!carried->began) {
-        end_later(carried, CURLE_ABORTED_BY_CALLBACK);
+        end_later(carried, REQUEST_HELD_BACK);
         return true;
     }
     set_timeout(carried, 0);
@@ -479,7 +477,7 @@ static void join(struct connection *connection, struct carried *carried)
     carried->began = false;
     carried->answered = false;
     carried->was_cut = false;
-    carried->code = CURLE_OK;
+    carried->code = REQUEST_COMPLETE;
     carried->error[0] = '\0';
     connection->carried = carried;
 }
@@ -539,20 +537,20 @@ static void shake_hands(struct connection *connection)
     int error = SSL_get_error(connection->tls, rc);
     if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
         tls_client_explain(connection->tls, &connection->endpoint, connection->carried->error,
-                           CURL_ERROR_SIZE);
+                           CONNECTION_ERROR_SIZE);
     uint64_t used_us = clock_us() - began_us;
     all->used_us += used_us;
     connection->carried->used_us += used_us;
     if (rc == 1) {
         connection->handshakes = false;
         if (!begin(connection))
-            end_later(connection->carried, CURLE_SEND_ERROR);
+            end_later(connection->carried, REQUEST_BROKEN);
     } else if (error == SSL_ERROR_WANT_READ) {
         watch(connection, UV_READABLE);
     } else if (error == SSL_ERROR_WANT_WRITE) {
         watch(connection, UV_WRITABLE);
     } else {
-        end(connection->carried, CURLE_SSL_CONNECT_ERROR);
+        end(connection->carried, REQUEST_NO_HANDSHAKE);
     }
 }
 
@@ -618,9 +616,9 @@ bool connections_add(struct connections *all, int descriptor, const struct conne
             tls_client_connect(all->tls, descriptor, &connection->endpoint, &carried->resumes);
         await_next_word(carried);
         if (connection->tls == NULL || !watch(connection, UV_READABLE | UV_WRITABLE))
-            end_later(carried, CURLE_SSL_CONNECT_ERROR);
+            end_later(carried, REQUEST_NO_HANDSHAKE);
     } else if (!begin(connection)) {
-        end_later(carried, CURLE_SEND_ERROR);
+        end_later(carried, REQUEST_BROKEN);
     }
     return true;
 }

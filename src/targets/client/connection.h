@@ -23,10 +23,12 @@
 #include "base/timer_heap.h"
 #include "ca_store.h"
 #include "http/wire/response.h"
+#include "request_end.h"
 #include "socket_share.h"
 
-#include <curl/curl.h>
 #include <uv.h>
+
+enum { CONNECTION_ERROR_SIZE = 256 };
 
 struct connections;
 struct carried;
@@ -41,19 +43,8 @@ struct connection_goal {
 struct carried_port {
     /* Returns whether the request may still go out. */
     bool (*allows)(struct carried *carried);
-    /* Reports the end in the terms of libcurl:
-     *
-     *     CURLE_OK                    the whole response was read; if it is a
-     *                                 success, the request has arrived
-     *     CURLE_SEND_ERROR            the connection broke before that
-     *     CURLE_WRITE_ERROR           the answer's port refused the rest of it
-     *     CURLE_WEIRD_SERVER_REPLY    it is not HTTP/1.x
-     *     CURLE_PARTIAL_FILE          the connection ended before the response
-     *     CURLE_GOT_NOTHING, CURLE_RECV_ERROR    likewise, with no response at all
-     *     CURLE_OPERATION_TIMEDOUT    in the handshake
-     *     CURLE_SSL_CONNECT_ERROR     the handshake failed: nothing was sent
-     *     CURLE_ABORTED_BY_CALLBACK   allows() returned false */
-    void (*ended)(struct carried *carried, CURLcode code);
+    /* If a complete response is a success, the request has arrived. Only a handshake times out. */
+    void (*ended)(struct carried *carried, enum request_end code);
 };
 
 /* A request that is carried; its user embeds it, zeroed at first. */
@@ -66,7 +57,7 @@ struct carried {
     uint32_t silence_ms;  /* In the TLS handshake, at most. */
     uint32_t idle_ms_max; /* The answer's port may set it. */
     bool resumes;         /* A TLS session may be resumed; afterwards: one was offered. */
-    char *error;          /* Gets the reason of a failure: CURL_ERROR_SIZE. */
+    char *error;          /* Gets the reason of a failure: CONNECTION_ERROR_SIZE. */
 
     /* The result. */
     struct response_reader answer;
@@ -80,9 +71,9 @@ struct carried {
     /* Private. */
     struct connection *connection; /* NULL: it has ended. */
     struct timer timeout;
-    CURLcode code; /* Other than CURLE_OK: how it ends in the next turn. */
-    bool was_cut;  /* It has ended with bytes that were not acknowledged. */
-    bool answered; /* The response was read, and the request must still arrive. */
+    enum request_end code; /* Other than REQUEST_COMPLETE: how it ends in the next turn. */
+    bool was_cut;          /* It has ended with bytes that were not acknowledged. */
+    bool answered;         /* The response was read, and the request must still arrive. */
 };
 
 /* `connections_max` counts idle and busy ones. */

@@ -189,11 +189,6 @@ int curl_loop_take_socket(struct curl_transfer *transfer)
     return socket_share_admit(transfer->loop->share, taken);
 }
 
-void curl_loop_finish(struct curl_transfer *transfer, CURLcode code)
-{
-    transfer->loop->finished(transfer, code);
-}
-
 /* ---- Life ---- */
 
 static void open_timer(struct curl_loop *loop, uv_timer_t *timer)

@@ -74,8 +74,6 @@ size_t curl_loop_queued(const struct curl_transfer *transfer);
 /* Removes a transfer that has ended with CURLOPT_CONNECT_ONLY. Returns its connected socket, which
  * the caller closes; -1: there is none. */
 int curl_loop_take_socket(struct curl_transfer *transfer);
-/* Calls finished() for a transfer whose request has ended in another way. */
-void curl_loop_finish(struct curl_transfer *transfer, CURLcode code);
 
 /* Closes all connections and frees the loop, then calls closed(). All transfers must have been
  * removed. Must not be called from a callback of this module. */

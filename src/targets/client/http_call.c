@@ -242,11 +242,9 @@ static void note_addresses(const struct http_call *call)
         name_addresses_failed(addresses, transfer->has_peer ? &transfer->peer : NULL);
 }
 
-void http_call_finished(struct curl_transfer *transfer, CURLcode code)
+static void on_ended(struct http_exchange *exchange)
 {
-    struct http_call *call = container_of(transfer, struct http_call, exchange.transfer);
-    if (!http_exchange_end(&call->exchange, code))
-        return;
+    struct http_call *call = container_of(exchange, struct http_call, exchange);
     note_addresses(call);
     call->done(call);
 }
@@ -256,7 +254,7 @@ void http_call_open(struct http_call *call, struct curl_loop *loop, const struct
 {
     call->resolver = resolver;
     call->done = done;
-    http_exchange_open(&call->exchange, loop, rules);
+    http_exchange_open(&call->exchange, loop, rules, on_ended);
 }
 
 /* A host that libcurl or the proxy might read in another way than the judge goes no other way than

@@ -50,9 +50,6 @@ struct http_call {
     char proxy_text[HTTP_CALL_PROXY_SIZE];
 };
 
-/* The function `finished` for the curl_loop of calls. */
-void http_call_finished(struct curl_transfer *transfer, CURLcode code);
-
 /* Initialises a zeroed call. The loop, the rules and the resolver must outlive it. */
 void http_call_open(struct http_call *call, struct curl_loop *loop, const struct http_rules *rules,
                     struct resolver *resolver, http_call_done done);

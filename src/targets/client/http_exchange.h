@@ -1,7 +1,7 @@
 /* http_exchange.h - one HTTP request and its response.
  *
  * libcurl opens the connections. A usual request, which has a body and uses HTTP/1.1, is then written
- * and read here (connection.h), at a third of libcurl's CPU time. Everything else is libcurl's:
+ * and read here (http_client.h), at a third of libcurl's CPU time. Everything else is libcurl's:
  * proxies, HTTP/2, client certificates, unusual URLs.
  *
  * An exchange sends its request once. libcurl would repeat a POST by itself when a reused
@@ -33,6 +33,7 @@
 #include "src/targets/address/target_proxy.h"
 #include "storage/model/model.h"
 
+struct http_client;
 struct http_exchange;
 
 enum { TRIED_ADDRESSES = 3 }; /* That an error names. */
@@ -99,13 +100,14 @@ struct http_exchange {
      * requests. */
     struct curl_transfer transfer;
     const struct http_rules *rules;
+    void (*ended)(struct http_exchange *exchange);
+    const struct http_client *client;
     enum {
-        BY_CURL,
-        BY_CURL_CONNECTS, /* The request will be carried. */
-        CARRIED,
-        POSTPONED, /* It waits for the share of handshakes. */
-        FAILED,    /* Before it began: the attempt is filled in. */
-    } way;
+        EXCHANGE_RUNNING,
+        EXCHANGE_POSTPONED, /* It waits for the share of handshakes. */
+        EXCHANGE_FAILED,    /* Before it began: the attempt is filled in. */
+    } state;
+    bool connects_only; /* libcurl opens a connection for the direct client. */
     struct tls_handshake handshake;
     uint64_t postponed_us; /* Since when, by clock_us(). */
     struct carried carried;
@@ -154,9 +156,14 @@ static inline const char *http_exchange_refusal(const struct http_exchange *exch
                                                : rules->refuses(rules->context, address);
 }
 
-/* Initialises a zeroed exchange. The loop and the rules must outlive it. */
+/* The function `finished` for the curl_loop of exchanges. */
+void http_exchange_curl_finished(struct curl_transfer *transfer, CURLcode code);
+
+/* Initialises a zeroed exchange. The loop and the rules must outlive it. ended() is called once for
+ * each request, when its result is filled in. */
 void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,
-                        const struct http_rules *rules);
+                        const struct http_rules *rules,
+                        void (*ended)(struct http_exchange *exchange));
 /* Sets the URL, which was validated when the publisher was created. Returns false if it is the same
  * as for the last request. */
 bool http_exchange_set_url(struct http_exchange *exchange, struct slice url);
@@ -168,14 +175,9 @@ void http_exchange_set_certificate(struct http_exchange *exchange, struct slice 
 /* Sends the request over a connection that an earlier one has left, which needs neither `resolve`
  * nor `connect_to`. Returns false if there is none: call http_exchange_begin(). */
 bool http_exchange_begin_kept(struct http_exchange *exchange);
-/* Sends the request. When it ends, the curl loop calls finished(), which must call
- * http_exchange_end(). */
 void http_exchange_begin(struct http_exchange *exchange);
-/* Ends a request without sending it: finished() is called in the next turn. Copies the text. */
+/* Ends a request without sending it: ended() is called in the next turn. Copies the text. */
 void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class, const char *text);
-/* Fills in the result. Returns false if the target refused HTTP/1.1 or a TLS session, or if
- * the handshake must wait: then the request goes out later, and finished() will be called again. */
-bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
 /* Returns whether the whole request was sent, and has arrived as far as that is known: libcurl does
  * not tell. */
 bool http_exchange_is_sent(const struct http_exchange *exchange);

@@ -21,9 +21,14 @@ __attribute__((format(printf, 2, 3))) static const char *say(struct http_exchang
     return exchange->error;
 }
 
-static const char *reason_of(const struct http_exchange *exchange, CURLcode code)
+static const char *reason_of(const struct http_exchange *exchange, enum request_end end)
 {
-    return exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code);
+    if (exchange->error[0] != '\0')
+        return exchange->error;
+    return end == REQUEST_TIMED_OUT      ? "timed out"
+           : end == REQUEST_NO_HANDSHAKE ? "the TLS handshake failed"
+           : end == REQUEST_TRUNCATED    ? "the answer is too long"
+                                         : "the connection broke";
 }
 
 static uint64_t seconds_of(uint64_t ms)
@@ -31,7 +36,7 @@ static uint64_t seconds_of(uint64_t ms)
     return (ms + 500) / 1000;
 }
 
-static const char *connect_text(struct http_exchange *exchange, CURLcode code)
+static const char *connect_text(struct http_exchange *exchange, enum request_end end)
 {
     const struct endpoint *endpoint =
         exchange->proxy != NULL ? &exchange->rules->proxy->endpoint : exchange->goal.endpoint;
@@ -47,12 +52,12 @@ static const char *connect_text(struct http_exchange *exchange, CURLcode code)
     curl_easy_getinfo(exchange->transfer.easy, CURLINFO_OS_ERRNO, &number);
     if (exchange->transfer.socket_error != 0)
         number = exchange->transfer.socket_error;
-    if (code == CURLE_OPERATION_TIMEDOUT || number == ETIMEDOUT)
+    if (end == REQUEST_TIMED_OUT || number == ETIMEDOUT)
         return say(exchange,
                    "Failed to connect to %s port %u: timed out, no answer in %" PRIu64 " s", tried,
                    endpoint->port, seconds_of((clock_us() - exchange->started_us) / 1000u));
     return say(exchange, "Failed to connect to %s port %u: %s", tried, endpoint->port,
-               number != 0 ? strerror((int)number) : reason_of(exchange, code));
+               number != 0 ? strerror((int)number) : reason_of(exchange, end));
 }
 
 static const char *timeout_text(struct http_exchange *exchange, const char *peer)
@@ -77,7 +82,7 @@ static const char *timeout_text(struct http_exchange *exchange, const char *peer
                peer, seconds);
 }
 
-const char *http_exchange_failure_text(struct http_exchange *exchange, CURLcode code)
+const char *http_exchange_failure_text(struct http_exchange *exchange, enum request_end end)
 {
     char peer[IP_ADDRESS_TEXT];
     if (http_exchange_is_refused(exchange))
@@ -88,21 +93,22 @@ const char *http_exchange_failure_text(struct http_exchange *exchange, CURLcode 
         return "the answer's headers are longer than 64 KiB";
     if (!exchange->transfer.has_peer)
         return exchange->tried_count > 0 &&
-                       (code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT)
-                   ? connect_text(exchange, code)
-                   : reason_of(exchange, code);
+                       (end == REQUEST_NO_CONNECTION || end == REQUEST_TIMED_OUT)
+                   ? connect_text(exchange, end)
+                   : reason_of(exchange, end);
     ip_address_format(&exchange->transfer.peer, peer);
-    if (code == CURLE_OPERATION_TIMEDOUT)
+    if (end == REQUEST_TIMED_OUT)
         return timeout_text(exchange, peer);
     if (exchange->stale)
         return say(exchange, "the connection broke before an answer came from %s", peer);
-    if (!http_exchange_went_out(exchange))
-        return say(exchange, "%.180s (%s; nothing was sent)", reason_of(exchange, code), peer);
-    return say(exchange, "%.160s (%s; %zu of %zu bytes were sent)", reason_of(exchange, code), peer,
-               http_exchange_written(exchange), exchange->body.length);
+    if (!exchange->client->went_out(exchange))
+        return say(exchange, "%.180s (%s; nothing was sent)", reason_of(exchange, end), peer);
+    return say(exchange, "%.160s (%s; %zu of %zu bytes were sent)", reason_of(exchange, end), peer,
+               exchange->client->written(exchange), exchange->body.length);
 }
 
-const char *http_exchange_proxy_text(struct http_exchange *exchange, CURLcode code, long refusal)
+const char *http_exchange_proxy_text(struct http_exchange *exchange, enum request_end end,
+                                     long refusal)
 {
     const char *name = exchange->rules->proxy->name;
     if (refusal == 407)
@@ -111,5 +117,5 @@ const char *http_exchange_proxy_text(struct http_exchange *exchange, CURLcode co
         return say(exchange, "the proxy %.150s answered %ld instead of connecting to the target",
                    name, refusal);
     return say(exchange, "through the proxy %.100s: %s", name,
-               http_exchange_failure_text(exchange, code));
+               http_exchange_failure_text(exchange, end));
 }

@@ -1,31 +1,56 @@
-/* http_exchange_internal.h - what http_exchange.c (requests), http_exchange_result.c (what becomes
- * of them) and http_exchange_error.c (the words for that) share. */
+/* http_exchange_internal.h - what the files of an exchange and its clients share. */
 #ifndef POSTOFFICE_TARGETS_HTTP_EXCHANGE_INTERNAL_H
 #define POSTOFFICE_TARGETS_HTTP_EXCHANGE_INTERNAL_H
 
-#include "http_exchange.h"
+#include "http_client.h"
 
-/* Returns whether any byte of the request was written to a connection. */
-bool http_exchange_went_out(const struct http_exchange *exchange);
-/* Returns how many bytes of its body were. */
-size_t http_exchange_written(const struct http_exchange *exchange);
-/* Returns the status of the response; 0: there is none. */
-long http_exchange_status(const struct http_exchange *exchange);
-/* Returns whether that is 2xx. */
+enum { CONNECT_MS_MAX = 10 * 1000 };
+
+/* ---- http_exchange.c: the request and its response ---- */
+
+static inline struct http_exchange *http_exchange_of(struct curl_transfer *transfer)
+{
+    return container_of(transfer, struct http_exchange, transfer);
+}
+/* Returns how long its connection may be idle, unless the response says otherwise. */
+uint32_t http_exchange_idle_ms(const struct http_exchange *exchange);
+/* Returns whether the request may go out now. If so, the target has the whole time-out from here. */
+bool http_exchange_may_go_out(struct http_exchange *exchange);
+/* These have the form of libcurl's callbacks; `argument` is the exchange. */
+size_t http_exchange_on_header(char *bytes, size_t size, size_t count, void *argument);
+size_t http_exchange_on_body(char *bytes, size_t size, size_t count, void *argument);
+/* Takes the request off its connection. */
+void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
+
+/* ---- http_exchange_handshake.c: the share of handshakes ---- */
+
+/* Returns whether a new connection may be made now. Only libcurl knows whether it needs one, so this
+ * is asked when it wants a socket. A refusal ends the transfer, and the request is postponed. */
+bool http_exchange_begin_handshake(struct http_exchange *exchange);
+void http_exchange_end_handshake(struct http_exchange *exchange);
+/* Takes a request from its client until its handshake may run. */
+void http_exchange_postpone(struct http_exchange *exchange);
+/* A request that gets neither its share nor a kept connection is postponed again, in its place. */
+void http_exchange_resume(struct http_exchange *exchange);
+/* Wakes the first request that waits, because a kept connection needs no handshake. */
+void http_exchange_offer_connection(const struct handshake_share *share);
+
+/* ---- http_exchange_result.c: what becomes of it ---- */
+
+/* Returns whether the response's status is 2xx. */
 bool http_exchange_succeeds(const struct http_exchange *exchange);
 /* Returns whether the rules have refused all addresses of the target. */
 bool http_exchange_is_refused(const struct http_exchange *exchange);
+/* Fills in the result and calls ended(). But if the target has refused HTTP/1.1 or a TLS session, or
+ * if the handshake must wait, the request goes out later. */
+void http_exchange_finish(struct http_exchange *exchange, enum request_end end);
+
+/* ---- http_exchange_error.c: the words for that ---- */
 
 /* These return a static text, or one that lives in the exchange. The second is for an error on the
  * way to the proxy, or for the status with which the proxy has refused. */
-const char *http_exchange_failure_text(struct http_exchange *exchange, CURLcode code);
-const char *http_exchange_proxy_text(struct http_exchange *exchange, CURLcode code, long refusal);
-
-/* Takes the request off its connection. */
-void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
-/* Takes a request from libcurl until its handshake may run. */
-void http_exchange_postpone(struct http_exchange *exchange);
-/* Sends the request over the connection that libcurl has made for it. */
-void http_exchange_carry(struct http_exchange *exchange);
+const char *http_exchange_failure_text(struct http_exchange *exchange, enum request_end end);
+const char *http_exchange_proxy_text(struct http_exchange *exchange, enum request_end end,
+                                     long refusal);
 
 #endif

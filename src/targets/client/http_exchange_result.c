@@ -10,44 +10,14 @@
 
 /* ---- How far it came ---- */
 
-bool http_exchange_went_out(const struct http_exchange *exchange)
-{
-    long written = 0;
-    if (exchange->way == CARRIED)
-        return exchange->began && exchange->carried.sent > 0;
-    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_REQUEST_SIZE, &written);
-    return exchange->began && written > 0;
-}
-
-size_t http_exchange_written(const struct http_exchange *exchange)
-{
-    const struct carried *carried = &exchange->carried;
-    curl_off_t sent = 0;
-    if (exchange->way == CARRIED)
-        return carried->sent > carried->head.length ? carried->sent - carried->head.length : 0;
-    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_SIZE_UPLOAD_T, &sent);
-    return (size_t)sent;
-}
-
 bool http_exchange_is_sent(const struct http_exchange *exchange)
 {
-    if (exchange->way == CARRIED)
-        return carried_has_arrived(&exchange->carried);
-    return http_exchange_written(exchange) >= exchange->body.length;
-}
-
-long http_exchange_status(const struct http_exchange *exchange)
-{
-    long status = 0;
-    if (exchange->way == CARRIED)
-        return exchange->carried.answer.status;
-    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_RESPONSE_CODE, &status);
-    return status;
+    return exchange->client->is_sent(exchange);
 }
 
 bool http_exchange_succeeds(const struct http_exchange *exchange)
 {
-    long status = http_exchange_status(exchange);
+    long status = exchange->client->status(exchange);
     return status >= 200 && status < 300;
 }
 
@@ -79,7 +49,7 @@ static long proxy_refusal(const struct http_exchange *exchange)
     if (exchange->proxy == NULL)
         return 0;
     if (endpoint_take_scheme(&url) == 80)
-        return http_exchange_status(exchange) == 407 ? 407 : 0;
+        return exchange->client->status(exchange) == 407 ? 407 : 0;
     curl_easy_getinfo(exchange->transfer.easy, CURLINFO_HTTP_CONNECTCODE, &status);
     return status >= 300 ? status : 0;
 }
@@ -120,35 +90,29 @@ static bool refuses_certificate(const struct http_exchange *exchange)
     return false;
 }
 
-static enum attempt_class class_of_failure(const struct http_exchange *exchange, CURLcode code)
+static enum attempt_class class_of_failure(const struct http_exchange *exchange,
+                                           enum request_end end)
 {
-    if (exchange->stale && code != CURLE_OPERATION_TIMEDOUT)
+    if (exchange->stale && end != REQUEST_TIMED_OUT)
         return ATTEMPT_PROTOCOL;
     if (http_exchange_is_refused(exchange))
         return ATTEMPT_POLICY;
     if (refuses_certificate(exchange))
         return ATTEMPT_TLS;
-    switch (code) {
-    case CURLE_OPERATION_TIMEDOUT:
+    switch (end) {
+    case REQUEST_TIMED_OUT:
         /* Until the TLS handshake ends there is no connection. */
         return exchange->began ? ATTEMPT_TIMEOUT : ATTEMPT_CONNECT;
-    case CURLE_COULDNT_RESOLVE_HOST:
-    case CURLE_COULDNT_RESOLVE_PROXY:
+    case REQUEST_NO_ADDRESS:
         return ATTEMPT_DNS;
-    case CURLE_COULDNT_CONNECT:
+    case REQUEST_NO_CONNECTION:
         return ATTEMPT_CONNECT;
-    case CURLE_SSL_CONNECT_ERROR:
-    case CURLE_SSL_CERTPROBLEM:
-    case CURLE_SSL_CIPHER:
-    case CURLE_PEER_FAILED_VERIFICATION:
-    case CURLE_SSL_CACERT_BADFILE:
-    case CURLE_SSL_CRL_BADFILE:
-    case CURLE_SSL_ISSUER_ERROR:
-    case CURLE_SSL_INVALIDCERTSTATUS:
+    case REQUEST_NO_HANDSHAKE:
+    case REQUEST_BAD_CERTIFICATE:
         return ATTEMPT_TLS;
     default:
         /* If nothing went out, the receiver cannot have got the request. */
-        return http_exchange_went_out(exchange) ? ATTEMPT_PROTOCOL : ATTEMPT_CONNECT;
+        return exchange->client->went_out(exchange) ? ATTEMPT_PROTOCOL : ATTEMPT_CONNECT;
     }
 }
 
@@ -162,109 +126,107 @@ static uint64_t hold_until_ms(const struct http_exchange *exchange, long status)
 
 /* Returns whether a reused connection broke before any response. Receivers close idle connections,
  * and may do so just when the next request is on its way; routers forget them without a word. */
-static bool is_stale(const struct http_exchange *exchange, CURLcode code)
+static bool is_stale(const struct http_exchange *exchange, enum request_end end)
 {
-    bool broke = code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR ||
-                 code == CURLE_GOT_NOTHING || code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM ||
-                 code == CURLE_PARTIAL_FILE ||
-                 /* on_request() or allows_connection() prevented a repetition. */
-                 code == CURLE_ABORTED_BY_CALLBACK || code == CURLE_COULDNT_CONNECT;
-    bool stalled = code == CURLE_OPERATION_TIMEDOUT && !exchange->has_arrived;
-    return (broke || stalled) && exchange->reused && http_exchange_went_out(exchange) &&
+    /* With the last two, libcurl was kept from repeating the request. */
+    bool broke = end == REQUEST_BROKEN || end == REQUEST_HELD_BACK || end == REQUEST_NO_CONNECTION;
+    bool stalled = end == REQUEST_TIMED_OUT && !exchange->has_arrived;
+    return (broke || stalled) && exchange->reused && exchange->client->went_out(exchange) &&
            exchange->headers_seen == 0;
 }
 
 /* Returns whether the target speaks only HTTP/2. Most such servers send a TLS alert. Node.js before
  * version 20 sends a response with this text instead, and ignores the request. */
-static bool refuses_http1(const struct http_exchange *exchange, CURLcode code)
+static bool refuses_http1(const struct http_exchange *exchange, enum request_end end)
 {
     static const char text[] = " ALPN Protocol, expected `h2` to be available";
     const char *alert = ERR_reason_error_string(
         ERR_PACK(ERR_LIB_SSL, 0, SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL));
     if (exchange->http2)
         return false;
-    if (code == CURLE_SSL_CONNECT_ERROR)
+    if (end == REQUEST_NO_HANDSHAKE)
         return alert != NULL && strstr(exchange->error, alert) != NULL;
-    return http_exchange_status(exchange) == 403 &&
+    return exchange->client->status(exchange) == 403 &&
            memmem(exchange->response, exchange->response_length, text, sizeof text - 1) != NULL;
 }
 
 /* Returns whether a handshake has failed that may have offered a session. Some servers refuse
  * those, and nothing of the request was sent. */
-static bool may_refuse_session(const struct http_exchange *exchange, CURLcode code)
+static bool may_refuse_session(const struct http_exchange *exchange, enum request_end end)
 {
-    return code == CURLE_SSL_CONNECT_ERROR && !exchange->full_handshake && !exchange->began &&
-           (exchange->way == CARRIED ? exchange->carried.resumes : exchange->had_tls);
+    return end == REQUEST_NO_HANDSHAKE && !exchange->full_handshake && !exchange->began &&
+           exchange->client->offered_session(exchange);
 }
 
 /* Returns whether the response was read, as far as it may be. */
-static bool is_complete(const struct http_exchange *exchange, CURLcode code)
+static bool is_complete(const struct http_exchange *exchange, enum request_end end)
 {
-    return code == CURLE_OK || (code == CURLE_WRITE_ERROR && http_exchange_is_long(exchange));
+    return end == REQUEST_COMPLETE || (end == REQUEST_TRUNCATED && http_exchange_is_long(exchange));
 }
 
 /* Returns whether the target has answered. A success counts if the request was sent whole and the
  * response is complete; another status counts earlier. Either may be too long to be read whole. */
-static bool is_answered(const struct http_exchange *exchange, CURLcode code)
+static bool is_answered(const struct http_exchange *exchange, enum request_end end)
 {
-    bool complete = is_complete(exchange, code);
+    bool complete = is_complete(exchange, end);
     bool sent = http_exchange_is_sent(exchange);
     return http_exchange_succeeds(exchange)
                ? complete && sent
-               : complete || (http_exchange_status(exchange) >= 200 && !sent);
+               : complete || (exchange->client->status(exchange) >= 200 && !sent);
 }
 
-bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
+/* Returns false if the request goes out later. */
+static bool make_result(struct http_exchange *exchange, enum request_end end)
 {
     struct attempt *attempt = &exchange->attempt;
-    if (exchange->way == FAILED)
+    if (exchange->state == EXCHANGE_FAILED)
         return true;
     if (exchange->handshake.state == TLS_HANDSHAKE_WAITING) {
         http_exchange_postpone(exchange);
         return false;
     }
-    if (exchange->way == BY_CURL_CONNECTS && code == CURLE_OK) {
-        http_exchange_carry(exchange);
-        return false;
-    }
-    long status = http_exchange_status(exchange);
-    exchange->kept_descriptor = exchange->way == CARRIED
-                                    ? exchange->carried.kept_descriptor
-                                    : curl_loop_descriptor(&exchange->transfer);
-    http_exchange_stop(exchange, !is_complete(exchange, code));
-    if (refuses_http1(exchange, code)) {
+    long status = exchange->client->status(exchange);
+    exchange->kept_descriptor = exchange->client->kept_descriptor(exchange);
+    http_exchange_stop(exchange, !is_complete(exchange, end));
+    if (refuses_http1(exchange, end)) {
         http2_targets_add(exchange->rules->http2_targets, exchange->url, clock_ms());
         http_exchange_begin(exchange);
         return false;
     }
-    if (may_refuse_session(exchange, code)) {
+    if (may_refuse_session(exchange, end)) {
         exchange->full_handshake = true;
         http_exchange_begin(exchange);
         return false;
     }
     long refusal = proxy_refusal(exchange);
-    bool answered = refusal == 0 && is_answered(exchange, code);
+    bool answered = refusal == 0 && is_answered(exchange, end);
     /* A server that closes an idle connection may say so to the request that has just come, which
      * it does not read (RFC 9110, section 15.5.9). */
     exchange->stale =
-        refusal == 0 && (answered ? status == 408 && exchange->reused : is_stale(exchange, code));
+        refusal == 0 && (answered ? status == 408 && exchange->reused : is_stale(exchange, end));
     *attempt = (struct attempt){
         .class = answered       ? class_of_status(status)
                  : refusal != 0 ? class_of_refusal(refusal)
-                                : class_of_failure(exchange, code),
+                                : class_of_failure(exchange, end),
         .status = (uint16_t)(answered ? status : 0),
         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
     };
-    int socket_error = exchange->transfer.socket_error;
+    int socket_error = exchange->transfer.has_peer ? 0 : exchange->transfer.socket_error;
     attempt->lacks_descriptors =
         attempt->class == ATTEMPT_CONNECT && (socket_error == EMFILE || socket_error == ENFILE);
     if (refusal != 0 ||
         (exchange->proxy != NULL && !exchange->not_sent && attempt->class == ATTEMPT_CONNECT))
-        attempt->response = slice_text(http_exchange_proxy_text(exchange, code, refusal));
+        attempt->response = slice_text(http_exchange_proxy_text(exchange, end, refusal));
     else if (!answered)
-        attempt->response = slice_text(http_exchange_failure_text(exchange, code));
+        attempt->response = slice_text(http_exchange_failure_text(exchange, end));
     else if (attempt->class != ATTEMPT_OK || exchange->shows_success)
         attempt->response = slice_of(exchange->response, exchange->response_length);
     exchange->hold_until_ms = answered ? hold_until_ms(exchange, status) : 0;
     return true;
+}
+
+void http_exchange_finish(struct http_exchange *exchange, enum request_end end)
+{
+    if (make_result(exchange, end))
+        exchange->ended(exchange);
 }

@@ -18,7 +18,7 @@ struct google_token;
 
 struct google_token_parts {
     uv_loop_t *loop;
-    struct curl_loop *calls; /* Its transfers end in http_call_finished(). */
+    struct curl_loop *calls; /* Its transfers end in http_exchange_curl_finished(). */
     struct resolver *resolver;
     struct ca_store *ca_store;
     const struct target_proxy *proxy; /* NULL: none. May change. */

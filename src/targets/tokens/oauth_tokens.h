@@ -15,7 +15,7 @@ struct oauth_tokens;
 /* Borrowed until oauth_tokens_close() has called closed(). */
 struct oauth_tokens_parts {
     uv_loop_t *loop;
-    struct curl_loop *calls; /* Its transfers end in http_call_finished(). */
+    struct curl_loop *calls; /* Its transfers end in http_exchange_curl_finished(). */
     struct resolver *resolver;
     const struct http_rules *rules; /* allows() is not asked. */
 };

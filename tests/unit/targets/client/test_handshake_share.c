@@ -161,7 +161,7 @@ static void test_a_request_that_waits_does_not_time_out(void **state)
     const struct http_rules rules = {.ca_store = ca_store_new(NULL),
                                      .http2_targets = &http2_targets};
     assert_non_null(ca_store_authorities(rules.ca_store));
-    struct curl_loop *curl = curl_loop_new(&loop, 16, &sockets, http_call_finished);
+    struct curl_loop *curl = curl_loop_new(&loop, 16, &sockets, http_exchange_curl_finished);
     handshake_share_init(&share, &waiting_shares);
     share.balance_us = INT64_MIN / 16;
     uint64_t began_ms = clock_ms();

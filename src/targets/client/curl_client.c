@@ -1,0 +1,415 @@
+/* The client that leaves a request, or only the opening of its connection, to libcurl. */
+#include "http_exchange_internal.h"
+
+#include "base/clock.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+enum {
+    /* Each request in flight has both buffers. Responses are short, and libcurl sends from the body
+     * itself as far as the socket takes it. */
+    RECEIVE_BUFFER = 4 * 1024,
+    SEND_BUFFER = 16 * 1024,
+};
+
+/* ---- How far the request has come ---- */
+
+static bool went_out(const struct http_exchange *exchange)
+{
+    long bytes = 0;
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_REQUEST_SIZE, &bytes);
+    return exchange->began && bytes > 0;
+}
+
+static size_t written(const struct http_exchange *exchange)
+{
+    curl_off_t sent = 0;
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_SIZE_UPLOAD_T, &sent);
+    return (size_t)sent;
+}
+
+static size_t queued(const struct http_exchange *exchange)
+{
+    return curl_loop_queued(&exchange->transfer);
+}
+
+static bool is_sent(const struct http_exchange *exchange)
+{
+    return written(exchange) >= exchange->body.length;
+}
+
+static long status_of(const struct http_exchange *exchange)
+{
+    long status = 0;
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_RESPONSE_CODE, &status);
+    return status;
+}
+
+static bool offered_session(const struct http_exchange *exchange)
+{
+    return exchange->had_tls;
+}
+
+static int kept_descriptor(const struct http_exchange *exchange)
+{
+    return curl_loop_descriptor(&exchange->transfer);
+}
+
+static void stop(struct http_exchange *exchange)
+{
+    if (exchange->in_loop)
+        curl_loop_remove(&exchange->transfer);
+    exchange->in_loop = false;
+}
+
+static const struct http_client curl_client = {.went_out = went_out,
+                                               .written = written,
+                                               .queued = queued,
+                                               .is_sent = is_sent,
+                                               .status = status_of,
+                                               .offered_session = offered_session,
+                                               .kept_descriptor = kept_descriptor,
+                                               .stop = stop};
+
+/* ---- Callbacks of libcurl ---- */
+
+/* Returns whether the response, whose headers end here, is complete without its body: the target
+ * has refused a request that is not sent whole. Over HTTP/2, libcurl 7.88 would continue to send it
+ * until the timeout. */
+static bool is_refused_early(struct http_exchange *exchange)
+{
+    if (!exchange->http2 || status_of(exchange) < 300 || http_exchange_is_sent(exchange))
+        return false;
+    /* Part of the request may still be buffered for this connection. */
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_FORBID_REUSE, 1L);
+    return true;
+}
+
+static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
+{
+    size_t taken = http_exchange_on_header(bytes, size, count, argument);
+    return slice_is(slice_of(bytes, taken), "\r\n") && is_refused_early(argument) ? 0 : taken;
+}
+
+static const char *refusal_of(const struct http_exchange *exchange, const struct sockaddr *address)
+{
+    const struct http_rules *rules = exchange->rules;
+    if (exchange->barred != NULL)
+        return exchange->barred;
+    return exchange->proxy != NULL || rules->refuses == NULL
+               ? NULL
+               : http_exchange_refusal(exchange, address);
+}
+
+static bool allows_connection(struct curl_transfer *transfer, const struct sockaddr *address)
+{
+    struct http_exchange *exchange = http_exchange_of(transfer);
+    if (went_out(exchange))
+        return false;    /* on_request() would refuse to repeat the request. */
+    if (exchange->began) /* A kept connection broke before the first byte. */
+        curl_loop_set_timer(transfer, clock_ms() + exchange->timeout_ms);
+    exchange->began = false;
+    exchange->reused = false;
+    const char *reason = refusal_of(exchange, address);
+    /* Once it waits, no other address is tried either: the first one is the best. */
+    if (exchange->handshake.state == TLS_HANDSHAKE_WAITING ||
+        (reason == NULL && !http_exchange_begin_handshake(exchange)))
+        return false;
+    if (reason == NULL)
+        exchange->reached = true;
+    else
+        exchange->refused = reason;
+    if (reason == NULL && exchange->tried_count < TRIED_ADDRESSES)
+        (void)ip_address_of_socket(address, &exchange->tried[exchange->tried_count++], NULL);
+    return reason == NULL;
+}
+
+static bool is_delivered(struct curl_transfer *transfer)
+{
+    const struct http_exchange *exchange = http_exchange_of(transfer);
+    uint16_t status = (uint16_t)status_of(exchange);
+    return !exchange->is_given_up && http_exchange_is_sent(exchange) &&
+           (http_exchange_succeeds(exchange) ||
+            status_list_has(exchange->success_statuses, status));
+}
+
+/* Called when a connection is ready for the request. A second call means that libcurl repeats the
+ * request because the first connection broke. */
+static int on_request(void *argument, char *remote, char *local, int remote_port, int local_port)
+{
+    (void)local;
+    (void)remote_port;
+    (void)local_port;
+    struct http_exchange *exchange = argument;
+    if (exchange->connects_only)
+        return CURL_PREREQFUNC_OK; /* The direct client decides. */
+    if (went_out(exchange))
+        return CURL_PREREQFUNC_ABORT;
+    curl_loop_connected(&exchange->transfer, remote);
+    long connected = 0;
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_NUM_CONNECTS, &connected);
+    exchange->reused = connected == 0;
+    if (!http_exchange_may_go_out(exchange))
+        return CURL_PREREQFUNC_ABORT;
+    exchange->had_tls |= exchange->goal.secure;
+    return CURL_PREREQFUNC_OK;
+}
+
+/* ---- Sending ---- */
+
+static void set_constant_options(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    curl_easy_setopt(easy, CURLOPT_POST, 1L);
+    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
+    curl_easy_setopt(easy, CURLOPT_PROXY, "");
+    curl_easy_setopt(easy, CURLOPT_NOPROXY, ""); /* Not the environment's. */
+    curl_easy_setopt(easy, CURLOPT_HEADEROPT, (long)CURLHEADER_SEPARATE);
+    curl_easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, (long)RECEIVE_BUFFER);
+    curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, (long)SEND_BUFFER);
+    curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
+    ca_store_install(exchange->rules->ca_store, easy);
+    curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
+    curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
+    curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, (long)BOUND_TCP_SILENCE_SECONDS);
+    curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, (long)BOUND_TCP_SILENCE_SECONDS);
+    curl_easy_setopt(easy, CURLOPT_HTTP_CONTENT_DECODING, 0L);
+    curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+    curl_easy_setopt(easy, CURLOPT_HEADERDATA, exchange);
+    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, http_exchange_on_body);
+    curl_easy_setopt(easy, CURLOPT_WRITEDATA, exchange);
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_request);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, exchange);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, exchange->error);
+}
+
+/* If libcurl cannot make a handle, the request fails to start, and the next one tries again. */
+static void make_handle(struct http_exchange *exchange, struct curl_loop *loop)
+{
+    if (exchange->transfer.easy != NULL)
+        return;
+    exchange->transfer.easy = curl_easy_init();
+    set_constant_options(exchange);
+    curl_loop_prepare(loop, &exchange->transfer);
+}
+
+/* libcurl parses the text for each request unless it gets a parsed URL too. It still needs the text
+ * when it repeats a request. */
+static void set_whole_url(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    CURLUcode rc = CURLUE_OK;
+    if (exchange->parsed == NULL) {
+        exchange->parsed = curl_url();
+        rc = curl_url_set(exchange->parsed, CURLUPART_URL, exchange->url, 0);
+    }
+    /* If libcurl cannot parse it, sending fails with an error message. */
+    curl_easy_setopt(easy, CURLOPT_CURLU, rc == CURLUE_OK ? exchange->parsed : NULL);
+    curl_easy_setopt(easy, CURLOPT_URL, exchange->url);
+}
+
+/* Makes libcurl connect to the host without TLS, which comes later. */
+static void set_connect_url(const struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    char url[ENDPOINT_HOST + 32];
+    snprintf(url, sizeof url, "http://%s:%u/", exchange->goal.endpoint->host,
+             exchange->goal.endpoint->port);
+    curl_easy_setopt(easy, CURLOPT_CURLU, NULL); /* First: since 8.12 it clears the URL. */
+    curl_easy_setopt(easy, CURLOPT_URL, url);    /* Copies it. */
+}
+
+static void set_url(struct http_exchange *exchange)
+{
+    bool connects = exchange->connects_only;
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECT_ONLY, (long)connects);
+    if (connects)
+        set_connect_url(exchange);
+    else
+        set_whole_url(exchange);
+}
+
+static void set_blob(CURL *easy, CURLoption option, struct slice pem)
+{
+    struct curl_blob blob = {
+        .data = (void *)(uintptr_t)pem.data, .len = pem.length, .flags = CURL_BLOB_COPY};
+    curl_easy_setopt(easy, option, pem.length > 0 ? &blob : NULL);
+}
+
+void http_exchange_set_certificate(struct http_exchange *exchange, struct slice certificate,
+                                   struct slice key)
+{
+    if (certificate.length == 0 && !exchange->certificate_set)
+        return;
+    exchange->certificate_set = certificate.length > 0;
+    make_handle(exchange, exchange->transfer.loop);
+    set_blob(exchange->transfer.easy, CURLOPT_SSLCERT_BLOB, certificate);
+    set_blob(exchange->transfer.easy, CURLOPT_SSLKEY_BLOB, key);
+}
+
+static void set_version(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
+                     exchange->http2 ? (long)CURL_HTTP_VERSION_2TLS : (long)CURL_HTTP_VERSION_1_1);
+}
+
+static void set_proxy(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    const struct target_proxy *proxy = exchange->rules->proxy;
+    bool wanted = exchange->proxy != NULL;
+    if (!wanted && !exchange->proxy_set)
+        return;
+    bool has_user = wanted && proxy->user[0] != '\0';
+    exchange->proxy_set = wanted;
+    curl_easy_setopt(easy, CURLOPT_PROXY, wanted ? exchange->proxy : "");
+    curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME, has_user ? proxy->user : NULL);
+    curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD, has_user ? proxy->password : NULL);
+}
+
+/* Limits the wait for a connection, less the time that resolving the name took. libcurl divides its
+ * own limit among the addresses. */
+static void set_timeouts(struct http_exchange *exchange)
+{
+    uint64_t passed_ms = (clock_us() - exchange->started_us) / 1000u;
+    uint64_t left_ms = passed_ms < exchange->timeout_ms ? exchange->timeout_ms - passed_ms : 1;
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECTTIMEOUT_MS,
+                     (long)(left_ms < CONNECT_MS_MAX ? left_ms : CONNECT_MS_MAX));
+    curl_loop_set_timer(&exchange->transfer, clock_ms() + left_ms);
+}
+
+/* Handles are made for POST, which nearly all requests are. */
+static void set_method(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    exchange->method_set = exchange->method;
+    curl_easy_setopt(easy, http_method_has_body(exchange->method) ? CURLOPT_POST : CURLOPT_HTTPGET,
+                     1L);
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, http_method_text(exchange->method));
+}
+
+/* Gives the handle an empty cache of names. libcurl walks its whole cache after each transfer, and
+ * would keep the names of all targets in one. */
+static void forget_names(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    curl_easy_setopt(easy, CURLOPT_SHARE, NULL);
+    curl_share_cleanup(exchange->names);
+    exchange->names = curl_share_init();
+    curl_share_setopt(exchange->names, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS);
+    curl_easy_setopt(easy, CURLOPT_SHARE, exchange->names);
+}
+
+void curl_client_begin(struct http_exchange *exchange, bool connects_only)
+{
+    exchange->client = &curl_client;
+    exchange->connects_only = connects_only;
+    make_handle(exchange, exchange->transfer.loop);
+    CURL *easy = exchange->transfer.easy;
+    if (exchange->method != exchange->method_set)
+        set_method(exchange);
+    /* The first use of the authorities reads their files, which is no cost of a handshake. */
+    if (exchange->goal.secure && !connects_only)
+        (void)ca_store_authorities(exchange->rules->ca_store);
+    forget_names(exchange);
+    set_url(exchange);
+    set_version(exchange);
+    set_proxy(exchange);
+    curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, (long)!exchange->full_handshake);
+    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, exchange->headers);
+    curl_easy_setopt(easy, CURLOPT_RESOLVE, exchange->resolve);
+    curl_easy_setopt(easy, CURLOPT_CONNECT_TO, exchange->connect_to);
+    if (http_method_has_body(exchange->method))
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)exchange->body.length);
+    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)(exchange->closes && !connects_only));
+    curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT,
+                     (long)(exchange->fresh || exchange->barred != NULL || connects_only));
+    if (http_method_has_body(exchange->method))
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, exchange->body.data);
+    set_timeouts(exchange);
+    exchange->in_loop = true;
+    curl_loop_add(&exchange->transfer);
+}
+
+/* ---- The end ---- */
+
+static enum request_end end_of(CURLcode code)
+{
+    switch (code) {
+    case CURLE_OK:
+        return REQUEST_COMPLETE;
+    case CURLE_WRITE_ERROR:
+        return REQUEST_TRUNCATED;
+    case CURLE_ABORTED_BY_CALLBACK:
+        return REQUEST_HELD_BACK;
+    case CURLE_OPERATION_TIMEDOUT:
+        return REQUEST_TIMED_OUT;
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_RESOLVE_PROXY:
+        return REQUEST_NO_ADDRESS;
+    case CURLE_COULDNT_CONNECT:
+        return REQUEST_NO_CONNECTION;
+    case CURLE_SSL_CONNECT_ERROR:
+        return REQUEST_NO_HANDSHAKE;
+    case CURLE_SSL_CERTPROBLEM:
+    case CURLE_SSL_CIPHER:
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_SSL_CACERT_BADFILE:
+    case CURLE_SSL_CRL_BADFILE:
+    case CURLE_SSL_ISSUER_ERROR:
+    case CURLE_SSL_INVALIDCERTSTATUS:
+        return REQUEST_BAD_CERTIFICATE;
+    case CURLE_SEND_ERROR:
+    case CURLE_RECV_ERROR:
+    case CURLE_GOT_NOTHING:
+    case CURLE_HTTP2:
+    case CURLE_HTTP2_STREAM:
+    case CURLE_PARTIAL_FILE:
+        return REQUEST_BROKEN;
+    default:
+        return REQUEST_FAILED;
+    }
+}
+
+static void pass_connection(struct http_exchange *exchange)
+{
+    int descriptor = curl_loop_take_socket(&exchange->transfer);
+    exchange->in_loop = false;
+    if (descriptor < 0 || !direct_client_begin(exchange, descriptor))
+        curl_client_begin(exchange, false); /* There are no more descriptors. */
+}
+
+void http_exchange_curl_finished(struct curl_transfer *transfer, CURLcode code)
+{
+    struct http_exchange *exchange = http_exchange_of(transfer);
+    if (exchange->connects_only && code == CURLE_OK) {
+        pass_connection(exchange);
+        return;
+    }
+    if (code != CURLE_OK && exchange->error[0] == '\0')
+        snprintf(exchange->error, sizeof exchange->error, "%s", curl_easy_strerror(code));
+    http_exchange_finish(exchange, end_of(code));
+}
+
+/* ---- Life ---- */
+
+void curl_client_open(struct http_exchange *exchange, struct curl_loop *loop)
+{
+    exchange->client = &curl_client;
+    exchange->transfer.allows = allows_connection;
+    exchange->transfer.is_delivered = is_delivered;
+    make_handle(exchange, loop);
+}
+
+void curl_client_close(struct http_exchange *exchange)
+{
+    assert(!exchange->in_loop);
+    curl_easy_cleanup(exchange->transfer.easy);
+    curl_share_cleanup(exchange->names);
+    curl_url_cleanup(exchange->parsed);
+}

@@ -1,0 +1,66 @@
+/* Keeps the TLS handshakes of exchanges within their share (handshake_share.h). */
+#include "http_exchange_internal.h"
+
+#include "base/clock.h"
+
+/* The first request that waits is woken by its own timer. */
+static void schedule_next_handshake(const struct handshake_share *share)
+{
+    uint64_t at_us;
+    struct tls_handshake *next = handshake_share_next(share, &at_us);
+    if (next == NULL)
+        return;
+    struct http_exchange *exchange = container_of(next, struct http_exchange, handshake);
+    if (exchange->state == EXCHANGE_POSTPONED)
+        curl_loop_set_timer(&exchange->transfer, at_us / 1000u + 1);
+}
+
+bool http_exchange_begin_handshake(struct http_exchange *exchange)
+{
+    if (exchange->handshakes == NULL || !exchange->goal.secure)
+        return true;
+    exchange->transfer.is_metered =
+        handshake_share_begin(exchange->handshakes, &exchange->handshake, clock_us());
+    schedule_next_handshake(exchange->handshakes);
+    return exchange->transfer.is_metered;
+}
+
+void http_exchange_end_handshake(struct http_exchange *exchange)
+{
+    uint64_t cost_us = exchange->transfer.used_us + exchange->carried.used_us;
+    exchange->transfer.is_metered = false;
+    exchange->transfer.used_us = 0;
+    exchange->carried.used_us = 0;
+    if (exchange->handshake.state == TLS_HANDSHAKE_NONE)
+        return;
+    handshake_share_end(exchange->handshakes, &exchange->handshake, cost_us, clock_us());
+    schedule_next_handshake(exchange->handshakes);
+}
+
+void http_exchange_postpone(struct http_exchange *exchange)
+{
+    curl_loop_set_timer(&exchange->transfer, 0);
+    exchange->client->stop(exchange);
+    exchange->state = EXCHANGE_POSTPONED;
+    exchange->postponed_us = clock_us();
+    schedule_next_handshake(exchange->handshakes);
+}
+
+void http_exchange_offer_connection(const struct handshake_share *share)
+{
+    uint64_t at_us;
+    struct tls_handshake *next = handshake_share_next(share, &at_us);
+    if (next == NULL)
+        return;
+    struct http_exchange *exchange = container_of(next, struct http_exchange, handshake);
+    if (exchange->state == EXCHANGE_POSTPONED && !exchange->fresh)
+        curl_loop_set_timer(&exchange->transfer, 1);
+}
+
+void http_exchange_resume(struct http_exchange *exchange)
+{
+    (void)http_exchange_begin_handshake(exchange);
+    exchange->started_us += clock_us() - exchange->postponed_us;
+    if (!http_exchange_begin_kept(exchange))
+        http_exchange_begin(exchange);
+}
