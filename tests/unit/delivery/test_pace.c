@@ -347,10 +347,26 @@ static void test_a_high_max_in_flight_drives_no_single_worker_into_time_outs(voi
     }
 }
 
+static void test_a_throttle_leaves_no_message_behind(void **state)
+{
+    (void)state;
+    for (uint32_t rate = 5; rate <= 320; rate *= 2) {
+        struct trial trial;
+        begin(&trial,
+              (struct timed_receiver){.line_ms = 1, .rate = rate, .burst = 5, .refusal = 429});
+        for (int second = 0; second < 60; second++) {
+            run_for(&trial, 1);
+            assert_in_range(trial_passed(&trial), 0, 2 * WINDOW);
+        }
+        trial_close(&trial);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_token_bucket_is_used_up),
+        cmocka_unit_test(test_a_throttle_leaves_no_message_behind),
         cmocka_unit_test(test_a_high_rate_is_found_soon),
         cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
         cmocka_unit_test(test_fast_token_buckets_from_a_seed_are_used_up),

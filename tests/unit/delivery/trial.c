@@ -244,6 +244,14 @@ static void publish(struct trial *trial)
     pipeline_published(trial->pipeline, trial->published);
 }
 
+uint32_t trial_passed(const struct trial *trial)
+{
+    uint32_t before = 0;
+    while (before < trial->tried && trial->messages[before + 1].number != 0)
+        before++;
+    return trial->tried - before;
+}
+
 /* ---- Requests ---- */
 
 static struct timed_answer ask(struct trial *trial, uint64_t token)

@@ -74,6 +74,8 @@ void trial_close(struct trial *trial);
 void trial_change(struct trial *trial, struct timed_receiver receiver);
 /* Returns what has happened in this time. */
 struct trial_counts trial_run(struct trial *trial, uint64_t ms);
+/* Returns how many messages have had a request before the oldest one that has had none. */
+uint32_t trial_passed(const struct trial *trial);
 void trial_resume(struct trial *trial);
 
 #endif
