@@ -45,7 +45,7 @@ def target(request, node, receiver):
         yield receiver.url
         return
     node.token = new_token(node, "worker", "admin")
-    forward = Forward([node.url], receiver.url, token=node.token).start()
+    forward = Forward([node.url], receiver.url, "--bearer-token", KEY, token=node.token).start()
     yield "pull://worker/"
     forward.close()
 
@@ -55,7 +55,8 @@ def test_a_failure_keeps_what_helps_and_a_test_shows_all(node, receiver, target)
     receiver.behaviour = lambda request: Reply(
         200 if request.headers["postoffice-test"] else 308, HEADERS, f"no channel {KEY}".encode()
     )
-    publisher = node.publisher(target, max_attempts=1, headers={"x-key": KEY})["id"]
+    secret = {"headers": {"x-key": KEY}} if target == receiver.url else {}
+    publisher = node.publisher(target, max_attempts=1, **secret)["id"]
     message = node.publish(1)["id"]
     node.wait_state(message, "dead")
     (attempt,) = delivery(node, message)["history"]

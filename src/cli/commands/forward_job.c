@@ -7,7 +7,6 @@
 #include "base/json_write.h"
 #include "src/cli/term/terminal.h"
 #include "src/targets/request/header_rule.h"
-#include "src/targets/request/kept_answer.h"
 #include "storage/model/attempt.h"
 #include "storage/model/link_request.h"
 #include "storage/model/pull.h"
@@ -225,6 +224,22 @@ bool forward_job_allows(void *context, struct http_exchange *exchange)
     return clock_ms() < job->began_ms + job->timeout_ms;
 }
 
+/* The node must not learn the service's token, and the line may be metered. */
+static void keep_answer(struct forward_job *job)
+{
+    static const struct outgoing none;
+    const struct http_exchange *exchange = &job->call.exchange;
+    const struct answered_request request = {.outgoing = &none,
+                                             .authorization = job->service->authorization,
+                                             .is_test = exchange->shows_success};
+    struct attempt attempt = exchange->attempt;
+    attempt.answer_headers = encoder_slice(&exchange->answer_headers);
+    kept_answer_take(&job->kept, &request, &attempt);
+    job->response.length = 0;
+    encoder_bytes(&job->response, attempt.response);
+    job->headers = attempt.answer_headers;
+}
+
 void forward_job_end(struct forward_job *job)
 {
     const struct http_exchange *exchange = &job->call.exchange;
@@ -236,10 +251,8 @@ void forward_job_end(struct forward_job *job)
         job->status = attempt->status;
         if (exchange->hold_until_ms > now_ms)
             job->retry_seconds = (exchange->hold_until_ms - now_ms + 999) / 1000;
-        size_t kept = job->status < 300 && !exchange->shows_success ? 0 : BOUND_RESPONSE_KEPT;
-        if (!is_link(job) && job->response.length > kept)
-            job->response.length = kept;
-        job->headers = encoder_slice(&exchange->answer_headers);
+        if (!is_link(job))
+            keep_answer(job);
     } else if (attempt->status == 0 && !attempt_may_have_arrived(attempt)) {
         fail(job, 0, attempt->response);
     } else {
@@ -265,25 +278,16 @@ void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool h
                   now_ms - job->began_ms);
 }
 
-/* Only those that the node keeps, because the line may be metered. */
-static void write_headers(const struct forward_job *job, struct json_writer *json)
+static void write_headers(struct slice headers, struct json_writer *json)
 {
-    struct slice rest = job->headers, name, value;
-    size_t bytes = 0;
-    while (text_list_next(&rest, &name) == 0 && text_list_next(&rest, &value) == 0) {
-        if (!(job->call.exchange.shows_success || kept_answer_has_header(name)) ||
-            bytes + name.length + value.length > BOUND_RESPONSE_KEPT || name.length == 0)
-            continue;
-        if (bytes == 0) {
-            json_write_name(json, "headers");
-            json_write_begin(json, '{');
-        }
-        bytes += name.length + value.length;
+    struct slice name, value;
+    json_write_name(json, "headers");
+    json_write_begin(json, '{');
+    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0) {
         json_write_name_slice(json, name);
         json_write_text(json, value);
     }
-    if (bytes > 0)
-        json_write_end(json, '}');
+    json_write_end(json, '}');
 }
 
 void forward_job_write_result(const struct forward_job *job, struct encoder *out)
@@ -294,7 +298,8 @@ void forward_job_write_result(const struct forward_job *job, struct encoder *out
     json_member_u64(&json, "status", job->status);
     if (job->response.length > 0)
         json_member_text(&json, "body", encoder_slice(&job->response));
-    write_headers(job, &json);
+    if (job->headers.length > 0)
+        write_headers(job->headers, &json);
     if (job->retry_seconds > 0)
         json_member_u64(&json, "retry_after", job->retry_seconds);
     json_write_end(&json, '}');
@@ -306,6 +311,7 @@ void forward_job_free(struct forward_job *job)
         http_call_close(&job->call);
     arena_close(&job->arena);
     encoder_close(&job->response);
+    kept_answer_close(&job->kept);
     free(job->fields);
     free(job);
 }

@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "forward_service.h"
 #include "listen_receiver.h"
+#include "src/targets/request/kept_answer.h"
 
 /* Zero-initialised, and used for one request after another. */
 struct forward_job {
@@ -34,7 +35,8 @@ struct forward_job {
     struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
-    struct slice headers; /* Of the response: a text list in `call`. */
+    struct slice headers; /* Of the response: a text list in `kept`. */
+    struct kept_answer kept;
 };
 
 /* Reads one element of a poll's `data`. Returns false if it is no request. */

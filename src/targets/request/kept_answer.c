@@ -13,7 +13,7 @@ static bool ends_with(struct slice name, const char *end)
     return name.length >= length && slice_is_word(slice_after(name, name.length - length), end);
 }
 
-bool kept_answer_has_header(struct slice name)
+static bool is_kept_with_failure(struct slice name)
 {
     static const char *const names[] = {"location", "allow", "www-authenticate", "retry-after",
                                         "cf-ray"};
@@ -118,7 +118,7 @@ static void write_headers(struct encoder *out, const struct answered_request *re
     struct slice rest = headers, name, value;
     while (text_list_next(&rest, &name) == 0 && text_list_next(&rest, &value) == 0) {
         char lower[NAME_MAX_BYTES + 1] = "";
-        if (name.length > NAME_MAX_BYTES || !(request->is_test || kept_answer_has_header(name)))
+        if (name.length > NAME_MAX_BYTES || !(request->is_test || is_kept_with_failure(name)))
             continue;
         for (size_t i = 0; i < name.length; i++)
             lower[i] = (char)tolower(name.data[i]);

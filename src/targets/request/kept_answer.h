@@ -30,7 +30,4 @@ void kept_answer_take(struct kept_answer *kept, const struct answered_request *r
                       struct attempt *attempt);
 void kept_answer_close(struct kept_answer *kept);
 
-/* Returns whether a failure keeps this header. */
-bool kept_answer_has_header(struct slice name);
-
 #endif

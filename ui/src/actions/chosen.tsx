@@ -35,7 +35,7 @@ export function Chosen(props: {
     const targets = new Map<number, string>()
     for (const row of rows) {
         for (const delivery of row.deliveries) {
-            if (isMeant(delivery, pairs)) targets.set(delivery.publisher, delivery.target)
+            if (isMeant(delivery, pairs)) targets.set(delivery.publisher, delivery.publisher_target ?? delivery.target)
         }
     }
     /** What failed stays ticked, with its reason. */

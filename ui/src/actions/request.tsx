@@ -19,7 +19,7 @@ export function Request(props: { message: Message; delivery: Delivery; onClose: 
         publisher: delivery.publisher,
     })
     return (
-        <Dialog title={`What ${host(delivery.target)} would get`} onClose={props.onClose} wide>
+        <Dialog title={`What ${host(delivery.publisher_target ?? delivery.target)} would get`} onClose={props.onClose} wide>
             <p class="soft">Nothing is sent. Credentials are not shown.</p>
             <Loaded of={request}>
                 {(found) => (

@@ -1164,6 +1164,8 @@ export interface components {
             parameter?: string;
             header?: string;
             detail: string;
+            /** @description Only `not_found`: what the field names does not exist. */
+            code?: string;
         };
         /** @example orders */
         TopicName: string;
@@ -1724,8 +1726,14 @@ export interface components {
             class: components["schemas"]["Class"] | null;
             /** @description An earlier attempt may have arrived. */
             maybe_duplicate: boolean;
-            /** @description Up to 4 KiB of the last failure's answer, 256 bytes of earlier ones. */
+            /** @description The publisher's target at that time. null: it has had more than 8 others since. */
+            target?: string | null;
+            /** @description Up to 4 KiB of the last failure's answer, 256 bytes of earlier ones. A test also has that of a success. */
             response: string | null;
+            /** @description Of a failure: `location`, `allow`, `www-authenticate`, `retry-after` and request ids, up to 512 bytes. Of a test: all, up to 4 KiB. Secrets, cookies and the query of `location` are `***`. */
+            response_headers?: {
+                [key: string]: string;
+            } | null;
             /** @description The request's headers, up to 2 KiB. Credentials and the values of the publisher's own headers are `***`, and so is the signature for the role read. null: the request did not go out, succeeded at the first attempt, went to Pub/Sub, or was made below feature level 4. */
             headers?: {
                 [key: string]: string;
@@ -1735,7 +1743,10 @@ export interface components {
         DeliveryState: "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
         Delivery: {
             publisher: number;
+            /** @description Where it goes; once it is settled, where its last attempt went. Empty: that is forgotten. */
             target: string;
+            /** @description Where it would go now. Absent if that is `target`. */
+            publisher_target?: string;
             /** @enum {unknown} */
             type: "http" | "pubsub" | "postoffice";
             state: components["schemas"]["DeliveryState"];
@@ -2043,8 +2054,12 @@ export interface components {
             receipt: string;
             /** @description As a target would answer, from 200 on. 0: the service was not reached, which uses no attempt. */
             status: number;
-            /** @description Its start is kept with a failure. */
+            /** @description Its start is kept with a failure, and shown by a test. */
             body?: string;
+            /** @description Those of the answer, which are kept like a target's. */
+            headers?: {
+                [key: string]: string;
+            };
             /** @description Seconds, as the header Retry-After of a 429 or 503. */
             retry_after?: number;
         };

@@ -21,8 +21,6 @@ import { place } from '../words/target.ts'
 export const open = new Set(['pending', 'retrying', 'scheduled'])
 const decided = new Set(['dead', 'ambiguous', 'discarded'])
 
-const placeThen = (target: string | null): string => (target === null || target === '' ? 'an earlier target' : place(target))
-
 async function decide(message: Message, delivery: Delivery, action: string): Promise<void> {
     await ask(`api/messages/${message.id}/${action}`, {
         method: 'POST',
@@ -115,7 +113,7 @@ function Tried(props: { attempt: Attempt; before: Attempt | undefined; target: s
                     {attempt.target === undefined || (attempt.target ?? '') === props.target ? null : (
                         <span class="soft">
                             {' '}
-                            at <bdi>{placeThen(attempt.target)}</bdi>
+                            at <bdi>{place(attempt.target ?? '')}</bdi>
                         </span>
                     )}
                 </span>
@@ -147,7 +145,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                 <h3>
                     <Mark shape={shape} tone={tone} />{' '}
                     <a href={`publishers/${delivery.publisher}`} title={delivery.target}>
-                        <bdi>{placeThen(delivery.target)}</bdi>
+                        <bdi>{place(delivery.target)}</bdi>
                     </a>
                 </h3>
                 <Decisions {...props} />

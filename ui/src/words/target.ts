@@ -7,6 +7,9 @@ export interface Named {
     description?: string | null
 }
 
+/** For the target of an old attempt that its publisher no longer remembers. */
+const forgotten = 'an earlier target'
+
 /** Finds project and topic of a target of Google Cloud Pub/Sub. */
 function pubsub(target: string): [project: string, topic: string] | undefined {
     const split = /^projects\/([^/]+)\/topics\/(.+)$/.exec(target)
@@ -15,6 +18,7 @@ function pubsub(target: string): [project: string, topic: string] | undefined {
 
 /** Writes a target without its scheme, query and credentials. */
 export function place(target: string): string {
+    if (target === '') return forgotten
     const [project, topic] = pubsub(target) ?? []
     if (topic !== undefined) return `${topic} (Pub/Sub, ${project ?? ''})`
     return target
@@ -26,6 +30,7 @@ export function place(target: string): string {
 
 /** Writes the host alone, the token that pulls, or the topic of a target that is no URL. */
 export function host(target: string): string {
+    if (target === '') return forgotten
     const [, topic] = pubsub(target) ?? []
     if (topic !== undefined) return topic
     if (target.startsWith('pull://')) return target.split('/')[2] ?? target
