@@ -452,7 +452,8 @@ static void test_publisher_changes(void **state)
     assert_non_null(strstr(last, "\"test\":{\"number\":1,\"started_at\":"
                                  "\"2023-11-14T22:13:20.000Z\",\"duration_ms\":3,\"status\":404,"
                                  "\"class\":\"http_4xx\",\"maybe_duplicate\":false,"
-                                 "\"response\":\"where?\",\"headers\":null}"));
+                                 "\"target\":\"http://h/x\",\"response\":\"where?\","
+                                 "\"response_headers\":null,\"headers\":null}"));
     expect_log("change 7\npause 7 why\nrotate 7\ntest 7\n");
     expect("PATCH", "/api/publishers/7", "{\"max_atempts\":3}", 400);
     assert_non_null(strstr(last, "\"pointer\":\"/max_atempts\""));
@@ -684,8 +685,9 @@ static void test_messages(void **state)
     assert_non_null(strstr(last, "\"replicated_to\":[1,3],"));
     assert_non_null(strstr(last, "\"history\":[],\"explanation\":{\"message\":42,\"publisher\":1,"
                                  "\"state\":\"delivered\",\"reason\":\"delivered\","));
-    assert_non_null(strstr(last, "\"response\":\"refused\",\"headers\":null}],"
-                                 "\"explanation\":null}]"));
+    assert_non_null(strstr(last,
+                           "\"response\":\"refused\",\"response_headers\":null,\"headers\":null}],"
+                           "\"explanation\":null}]"));
     char public_id[PUBLIC_ID_SIZE], path[64];
     public_id_format(public_id, 0x1122334455667788u, 43);
     snprintf(path, sizeof path, "/api/messages/%s", public_id);

@@ -265,7 +265,7 @@ static void test_retry_after(void **state)
     static const char *const dates[] = {
         "Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT",
         "Sun Nov  6 08:49:37 1994",      "  Sun, 06 Nov 1994 08:49:37 GMT\r\n",
-        "Sun, 06 Nov 1994 08:49:37 UTC", "Sun, 06 Nov 1994 08:49:37 +0000"};
+        "Sun, 06 Nov 1994 08:49:37 UTC", "Sun, 06 Nov 1994 10:49:37 +0200"};
     static const char *const past[] = {"0",
                                        "000",
                                        "0.0",
@@ -276,7 +276,7 @@ static void test_retry_after(void **state)
                                        "Thu, 01 Jan 1970 00:00:00 GMT"};
     static const char *const none[] = {
         "",      "-1",  "soon", "1.5s",     ".5",
-        "1.2.3", "12a", "1e3",  "Nov 1994", "Sun, 06 Nov 1994 08:49:37 GMT and more"};
+        "1.2.3", "12a", "1e3",  "Nov 1994", "Sun, 06 Foo 1994 08:49:37 GMT"};
     (void)state;
     for (size_t i = 0; i < sizeof dates / sizeof *dates; i++)
         assert_int_equal(retry_after_ms(slice_text(dates[i]), now_ms), 784111777000);
