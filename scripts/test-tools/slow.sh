@@ -119,9 +119,9 @@ slow() { # $@: the suites; none: all
 # shellcheck disable=SC2154 # $logs and $report are those of steps.sh.
 operators_life() {
     local cluster=tests/kubernetes/cluster released
-    released=$(scripts/released) && git show a9f1fa84:Dockerfile >"$logs/Dockerfile" &&
-        $cluster image build-release/postoffice Dockerfile 0.4.0 &&
-        $cluster image "$released/0.3.0/postoffice" "$logs/Dockerfile" 0.3.0 &&
+    released=$(scripts/released) && git show 92721136:Dockerfile >"$logs/Dockerfile" &&
+        $cluster image build-release/postoffice Dockerfile 0.5.0 &&
+        $cluster image "$released/0.4.0/postoffice" "$logs/Dockerfile" 0.4.0 &&
         POSTOFFICE_BINARY=$PWD/build-release/postoffice $cluster run /usr/bin/python3 \
             -m pytest -qs -p no:cacheprovider --junitxml="$report.xml" \
             tests/kubernetes/test_life.py

@@ -2,8 +2,8 @@
 
 #include "base/hex.h"
 #include "base/json_write.h"
-#include "base/slice_parse.h"
 #include "http/json/backend.h"
+#include "storage/model/pause.h"
 
 #include <string.h>
 
@@ -47,14 +47,13 @@ static const char *failure_words(enum attempt_class class)
 
 static void add_cause(struct encoder *text, const struct event *event)
 {
-    struct slice reason = event->reason;
     if (event->diagnosis != NULL)
         encoder_print(text, " %s", event->diagnosis->text);
     else if (event->attempt != NULL && event->attempt->status != 0)
         encoder_print(text, " The target answered %u.", event->attempt->status);
     else if (event->attempt != NULL)
         encoder_print(text, " %s", failure_words(event->attempt->class));
-    else if (event->who.length == 0 && slice_take_prefix(&reason, "gone"))
+    else if (event->who.length == 0 && slice_is(event->reason, GONE_REASON))
         encoder_print(text, " The target answered 410 Gone.");
 }
 

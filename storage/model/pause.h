@@ -1,7 +1,7 @@
 /* pause.h - why Postoffice itself has paused a publisher.
  *
  * The log and the store have only a pause's reason, which people give freely. These reasons are
- * therefore part of the format, and only pause_cause() reads them.
+ * therefore part of the format, and must not be reworded.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_PAUSE_H
 #define POSTOFFICE_STORAGE_MODEL_PAUSE_H

@@ -31,7 +31,7 @@ MANUAL = (ROOT / "docs/kubernetes.md").read_text()
 COMPONENTS = "../postoffice/deploy/kubernetes/components"
 THIS_MACHINE = "10.77.0.11"
 PATIENCE = 600
-RELEASED = "a9f1fa84"
+RELEASED = "92721136"
 
 
 def blocks(heading, kind="sh"):
@@ -366,10 +366,10 @@ def test_settings_change(new_operator):
 
 def test_the_released_version_is_upgraded(new_operator):
     operator = new_operator()
-    with operator.step("first start of 0.3.0, with its manifests"):
+    with operator.step("first start of 0.4.0, with its manifests"):
         operator.run(f"git -C ../postoffice archive {RELEASED} deploy/kubernetes | tar -x")
         current = operator.own
-        image = {**current["images"][0], "newTag": "0.3.0"}
+        image = {**current["images"][0], "newTag": "0.4.0"}
         operator.own = {"resources": ["deploy/kubernetes/base"], "images": [image]}
         operator.write()
         operator.run(blocks("Install")[0])
@@ -378,7 +378,7 @@ def test_the_released_version_is_upgraded(new_operator):
     kept = [each["metadata"]["uid"] for each in operator.get("pvc,secrets")["items"]]
     with operator.step("upgrade to this version and its manifests"):
         operator.apply()
-    assert {each["version"] for each in operator.settled()["members"]} == {"0.4.0"}
+    assert {each["version"] for each in operator.settled()["members"]} == {"0.5.0"}
     assert [each["metadata"]["uid"] for each in operator.get("pvc,secrets")["items"]] == kept
 
     second = new_operator("billing-postoffice")
