@@ -81,7 +81,10 @@ const subjects = {
             at.receiver.answer(`/n${n}`, 200, '', { after: new Promise(() => {}) })
             return publisher(at, `n${n}`, { guarantee: 'at_most_once', seconds_timeout: 1 })
         },
-        lists: [{ address: 'dead', rows: section('doubt'), none: 'There are none.', size: 100, more: 'Show more' }],
+        lists: [
+            { address: 'dead', rows: section('doubt'), none: 'There are none.', size: 100, more: 'Show more' },
+            { address: '', rows: 'li[data-kind=ambiguous]', none: null, number: null, size: 5, rest: 'And 96 more like this.' },
+        ],
         ready: async ({ cluster }, n) => (await cluster.api('GET', '/api/publishers?limit=1')).totals.ambiguous === n,
     },
     messages: {
