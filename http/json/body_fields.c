@@ -3,8 +3,8 @@
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/similar.h"
-#include "base/utf8.h"
 #include "base/timestamp.h"
+#include "base/utf8.h"
 #include "storage/model/filter.h"
 #include "storage/model/model.h"
 

@@ -10,8 +10,8 @@
 #define POSTOFFICE_HTTP_BODY_FIELDS_H
 
 #include "base/json_scan.h"
-#include "http/json/problem.h"
 #include "base/timestamp.h"
+#include "http/json/problem.h"
 
 enum { BODY_FIELDS_MAX = 40 };
 

@@ -1,7 +1,7 @@
 /* Writes why a message waits at one publisher: the facts from the store, what the leader's delivery
  * adds, and one sentence. */
-#include "http/rules/diagnosis.h"
 #include "http/json/shapes.h"
+#include "http/rules/diagnosis.h"
 #include "storage/model/options.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 #include "http/json/link_body.h"
 
-#include "http/wire/trace_parent.h"
 #include "http/wire/gzip.h"
+#include "http/wire/trace_parent.h"
 
 #include "base/utf8.h"
 #include "storage/model/original.h"

@@ -1,7 +1,7 @@
 /* Writes a publisher as JSON. */
-#include "http/rules/diagnosis.h"
 #include "http/json/publisher_options.h"
 #include "http/json/shapes.h"
+#include "http/rules/diagnosis.h"
 
 #include "base/clock.h"
 

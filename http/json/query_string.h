@@ -6,8 +6,8 @@
 #define POSTOFFICE_HTTP_QUERY_STRING_H
 
 #include "base/memory.h"
-#include "http/json/problem.h"
 #include "base/timestamp.h"
+#include "http/json/problem.h"
 
 /* No search needs more parameters. A request with more is refused. */
 enum { QUERY_PARAMETERS_MAX = 32 };

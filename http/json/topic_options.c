@@ -1,9 +1,9 @@
 #include "http/json/topic_options.h"
 
 #include "base/bounds.h"
+#include "http/rules/inbox_scheme.h"
 #include "http/rules/publisher_secrets.h"
 #include "http/rules/target.h"
-#include "http/rules/inbox_scheme.h"
 
 #include <openssl/sha.h>
 

@@ -4,10 +4,10 @@
  * lines are not counted. With an idempotency key the lines get the keys KEY:1, KEY:2 and so on, so
  * a repeated batch stores only what is missing. A line may have a key of its own instead, which does not depend on its place. With ?group=topic the lines of one topic are
  * published together, under the key of the first of them. */
-#include "http/wire/trace_parent.h"
 #include "http/routes/idempotency_key.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
+#include "http/wire/trace_parent.h"
 
 #include "base/bounds.h"
 #include "storage/model/feature_level.h"

@@ -4,8 +4,8 @@
 #include "http/routes/metrics_publishers.h"
 
 #include "base/client_certificate.h"
-#include "http/rules/diagnosis.h"
 #include "http/routes/resources.h"
+#include "http/rules/diagnosis.h"
 
 #include <inttypes.h>
 #include <stdio.h>

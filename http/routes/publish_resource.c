@@ -1,8 +1,8 @@
 /* Serves the routes that publish. A payload's bytes are stored as they were sent. */
-#include "http/wire/trace_parent.h"
 #include "http/routes/idempotency_key.h"
 #include "http/routes/resources.h"
 #include "http/server/identity.h"
+#include "http/wire/trace_parent.h"
 
 #include "base/public_id.h"
 #include "storage/model/command.h"

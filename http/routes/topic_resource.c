@@ -1,8 +1,8 @@
-#include "http/rules/publisher_secrets.h"
-#include "http/rules/target.h"
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
 #include "http/routes/resources.h"
+#include "http/rules/publisher_secrets.h"
+#include "http/rules/target.h"
 #include "http/server/identity.h"
 #include "http/server/server_internal.h"
 

@@ -1,6 +1,7 @@
 #include "pull_target.h"
 
 #include "base/base64.h"
+#include "base/bounds.h"
 #include "base/clock.h"
 #include "base/hex.h"
 #include "base/memory.h"
@@ -8,7 +9,6 @@
 #include "src/targets/request/outgoing.h"
 #include "storage/model/attempt.h"
 #include "storage/model/options.h"
-#include "base/bounds.h"
 
 #include <stdlib.h>
 #include <unistd.h>

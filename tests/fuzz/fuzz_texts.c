@@ -4,8 +4,8 @@
 
 #include "base/endpoint.h"
 #include "base/public_id.h"
-#include "http/rules/target.h"
 #include "base/timestamp.h"
+#include "http/rules/target.h"
 #include "http/wire/chunked.h"
 #include "src/replication/peers.h"
 #include "src/targets/client/keep_alive.h"
