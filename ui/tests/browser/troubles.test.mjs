@@ -7,18 +7,20 @@ import { open, press, says, startCluster } from '../world.mjs'
 test('the page has each trouble of the list, and is healthy without them', async (t) => {
     const { cluster } = await startCluster(1)
     const { url } = cluster.nodes[0]
-    const send = (topic) => cluster.api('POST', '/api/messages', { topic, payload: 'x'.repeat(3100) })
+    const send = (topic, size) => cluster.api('POST', '/api/messages', { topic, payload: 'x'.repeat(size) })
     const page = await open(t, url, '')
     await says(page, 'Postoffice is healthy.')
     await cluster.api('POST', '/api/topics', { name: 'full', max_backlog_bytes: 10_000 })
     await cluster.api('POST', '/api/topics', { name: 'drops', max_backlog_bytes: 10_000, when_full: 'drop_oldest' })
     await cluster.api('POST', '/api/publishers', { topic: 'drops', target: 'http://127.0.0.1:1/', active: false })
-    for (const topic of ['full', 'full', 'full', 'drops', 'drops', 'drops', 'drops']) await send(topic)
-    await assert.rejects(send('full'))
+    for (let sent = 0; sent < 2; sent++) await send('drops', 6000)
+    await send('full', 9500)
+    await assert.rejects(send('full', 1000))
 
     const { data } = await until('the list is complete', async () => {
         const list = await (await fetch(`${url}/api/troubles`)).json()
-        return list.data.map((one) => one.kind).join() === 'dropped,topic_full,publisher_paused,no_publisher' && list
+        assert.equal(list.data.map((one) => one.kind).join(), 'dropped,topic_full,publisher_paused,no_publisher')
+        return list
     })
     await page.locator('.health', { hasText: `Topic drops: ${data[0].text} And 2 more troubles` }).waitFor()
     for (const { kind, text, command } of data.slice(0, 2)) {

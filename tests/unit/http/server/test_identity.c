@@ -402,7 +402,7 @@ static void test_subscribe_has_only_its_routes_topics_and_type(void **state)
                        route->handle == publisher_create);
         /* These name no topic, and leave others out. */
         if (route->handle != topic_list && route->handle != replay_list &&
-            route->handle != pull_poll)
+            route->handle != pull_poll && route->handle != trouble_list)
             expect_refusal(route, "another topic",
                            ask_limited(route, ROLE_SUBSCRIBE, "order", PUBLISHER_HTTP), true);
     }
