@@ -63,7 +63,7 @@ struct setting {
 
 static const struct setting table[] = {
     {"listen", "HOST:PORT", "127.0.0.1:4000", KIND_ADDRESSES, AT(listen), 0, SETTINGS_LISTEN_MAX,
-     "address of the HTTP API, web admin, probes and metrics; repeatable", NULL},
+     "address of the HTTP API, web admin, health checks and metrics; repeatable", NULL},
     {"data-dir", "DIR", "./data", KIND_PATH, AT(data_dir), 0, 0,
      "directory of all the node's data; one process at a time", NULL},
     {"node-id", "N", NULL, KIND_U32, AT(node_id), 1, 65535,

@@ -28,6 +28,7 @@ ELSEWHERE = {
     "docs/migrate.md": "tests/blackbox/test_docs_programs.py",
     "docs/outbox.md": "tests/blackbox/test_docs_programs.py",
     "docs/recipes.md": "tests/blackbox/test_docs_recipes.py",
+    "docs/upgrade.md": "tests/blackbox/test_docs_recipes.py",
     "docs/pull.md": "tests/blackbox/test_docs_output.py",
     "docs/promises.md": "tests/blackbox/test_docs_programs.py",
 }
@@ -95,7 +96,7 @@ def test_promises_name_tests_and_rules_that_exist():
     text = (ROOT / "docs/promises.md").read_text()
     for name in re.findall(r"`(test_\w+\.py)`", text):
         assert (ROOT / "tests/blackbox" / name).exists()
-    rules = re.findall(r"`([a-z-]+)` \|$", text, re.M)
+    rules = re.findall("`(.*?)`", "".join(re.findall("Rules?: .*", text)))
     assert len(rules) > 5
     for rule in rules:
         assert rule in (ROOT / "tests/CMakeLists.txt").read_text()
@@ -369,7 +370,7 @@ def test_the_services_of_compose_deliver_the_first_message(machine):
 def test_operations(machine):
     # test_package.py, test_release.py and test_fresh_machine.py run the other blocks.
     (docker,) = (each for each in blocks("docs/install.md") if each.startswith("docker"))
-    _, backup, restore, compact = blocks("docs/operations.md")
+    backup, restore, compact = blocks("docs/operations.md")
     # Runs the program as the image would, with its volume at /data.
     machine.stand_in(
         "docker",

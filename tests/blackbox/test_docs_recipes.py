@@ -102,7 +102,7 @@ def test_the_commands_of_timer_cron_job_and_upgrade_reach_the_node(machine, toke
 
     for name in ("apt", "systemctl"):  # test_package.py runs these.
         machine.stand_in(name, "true")
-    assert shell(blocks("docs/operations.md")[0]).endswith("\nready\n")
+    assert shell(blocks("docs/upgrade.md")[0]).endswith("\nready\n")
 
 
 def test_a_topic_moves_with_all_that_it_has(machine, shell, received):

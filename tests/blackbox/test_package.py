@@ -106,7 +106,7 @@ def deliver(system, client, receiver, payload):
 
 def test_its_life(system, package, receiver, tmp_path):
     (first,) = (each for each in blocks("docs/install.md") if each.startswith("apt install"))
-    upgrade = blocks("docs/operations.md")[0]
+    upgrade = blocks("docs/upgrade.md")[0]
     installing, starting = first.split("\n", 1)
     follow(system, package, installing)
     assert told(system, "ActiveState") == "inactive"
