@@ -125,7 +125,7 @@ def test_a_laptop_and_a_worker_fetch_as_shown(machine, admin_token):
         return lambda: re.sub(r"\(\d+ ms\)", "(2 ms)", read())
 
     def words(text):
-        return " ".join(text.split())
+        return " ".join(re.sub(r"for \d+s", "for N", text).split())
 
     node = {"https://postoffice.example": "http://127.0.0.1:4000"}
     set_up, forward, worker, *_ = blocks("docs/pull.md")
