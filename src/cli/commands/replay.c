@@ -75,7 +75,7 @@ static const struct flag start_flags[] = {
      .kind = FLAG_CHOICE,
      .value = "send|discard",
      .place = PLACE_BODY,
-     .help = "send: send settled messages again (default). discard: discard undelivered messages"},
+     .help = "send: send finished messages again (default). discard: discard undelivered messages"},
     {.include = replay_filters},
     {.name = "apply-filter",
      .since = 5,
@@ -92,7 +92,7 @@ static const struct flag start_flags[] = {
 
 static const struct subcommand command_start = {
     .name = "start",
-    .summary = "send a publisher's settled messages again, or discard others",
+    .summary = "send a publisher's finished messages again, or discard others",
     .detail = "A message must match all filters. --dry-run shows how many do.",
     .arguments = "PUBLISHER",
     .flags = start_flags,
@@ -224,6 +224,6 @@ static const struct subcommand *const children[] = {&command_start, &command_lis
 
 const struct subcommand command_replay = {
     .name = "replay",
-    .summary = "send a publisher's settled messages again, or discard others",
+    .summary = "send a publisher's finished messages again, or discard others",
     .children = children,
 };

@@ -82,12 +82,12 @@ const struct flag search_filters[] = {
      .kind = FLAG_TIME,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "settled at or after this time"},
+     .help = "finished at or after this time"},
     {.name = "processed-to",
      .kind = FLAG_TIME,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "settled at or before this time"},
+     .help = "finished at or before this time"},
     {.name = NULL},
 };
 

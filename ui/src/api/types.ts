@@ -631,7 +631,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Send settled messages again, or discard others */
+        /** Send finished messages again, or discard others */
         post: operations["startReplay"];
         delete?: never;
         options?: never;
@@ -1743,7 +1743,7 @@ export interface components {
         DeliveryState: "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
         Delivery: {
             publisher: number;
-            /** @description Where it goes; once it is settled, where its last attempt went. Empty: that is forgotten. */
+            /** @description Where it goes; once it is finished, where its last attempt went. Empty: that is forgotten. */
             target: string;
             /** @description Where it would go now. Absent if that is `target`. */
             publisher_target?: string;
@@ -1753,7 +1753,7 @@ export interface components {
             attempts: number;
             /**
              * Format: date-time
-             * @description When it was settled.
+             * @description When it finished.
              */
             processed_at: string | null;
             /** Format: date-time */
@@ -2021,7 +2021,7 @@ export interface components {
             /** @description Details of the reason. */
             details: {
                 attempts: number;
-                /** @description Id of the message that must be settled first. */
+                /** @description Id of the message that must finish first. */
                 blocking_message?: number;
                 key?: string;
                 /** @description Number of messages before it. */
@@ -2093,7 +2093,7 @@ export interface components {
         };
         ReplayStart: {
             /**
-             * @description send (default): settled messages are sent again. discard: messages that are not delivered are discarded without being sent.
+             * @description send (default): finished messages are sent again. discard: messages that are not delivered are discarded without being sent.
              * @enum {unknown}
              */
             action?: "send" | "discard" | "" | null;
@@ -2263,7 +2263,7 @@ export interface components {
             matched: number | null;
             /** @description Only in the answer that starts it: so many of its messages are excluded by the publisher's present filter, as far as they were counted within a second. */
             outside_filter?: number;
-            /** @description Number of matching messages that are settled. */
+            /** @description Number of matching messages that are finished. */
             done: number;
             /** @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version. */
             delivered: number | null;
@@ -2687,7 +2687,7 @@ export interface operations {
                 /** @example 2100-01-31T09:00:00.000Z */
                 received_to?: string;
                 /**
-                 * @description Has a delivery that was settled between these times, inclusive. The latest come first.
+                 * @description Has a delivery that finished between these times, inclusive. The latest come first.
                  * @example 2026-01-31T09:00:00.000Z
                  */
                 processed_from?: string;

@@ -55,8 +55,8 @@ export const qualifiers: Record<string, string> = {
     until: 'received until then',
     on: 'received on that day',
     last: 'received lately: 2h, 30min, 3d',
-    'done-since': 'settled from then on',
-    'done-until': 'settled until then',
+    'done-since': 'finished from then on',
+    'done-until': 'finished until then',
     'attr.': 'with this attribute: attr.kind:paid',
     '/': 'with this value in the payload: /customer/id:3',
 }
