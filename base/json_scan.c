@@ -10,9 +10,8 @@
 
 #include "base/bounds.h"
 #include "base/error.h"
+#include "base/json_plain.h"
 #include "base/utf8.h"
-
-#include <endian.h>
 
 struct json_scan json_scan_of(struct slice text)
 {
@@ -42,25 +41,6 @@ static bool take(struct json_scan *scan, uint8_t byte)
         return false;
     scan->at++;
     return true;
-}
-
-/* Skips bytes that need no look, sixteen at a time: all but quotes, backslashes, control bytes and
- * those beyond ASCII, which are negative here. */
-static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
-{
-    typedef int8_t block __attribute__((vector_size(16)));
-    for (; end - at >= 16; at += 16) {
-        block bytes;
-        uint64_t halves[2];
-        memcpy(&bytes, at, sizeof bytes);
-        block special = (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
-        memcpy(halves, &special, sizeof halves);
-        if (halves[0] != 0)
-            return at + __builtin_ctzll(le64toh(halves[0])) / 8;
-        if (halves[1] != 0)
-            return at + 8 + __builtin_ctzll(le64toh(halves[1])) / 8;
-    }
-    return at;
 }
 
 static bool scan_escape(struct json_scan *scan)
@@ -101,7 +81,7 @@ static bool scan_string(struct json_scan *scan, bool *ret_escaped)
         return unexpected(scan, "expected a string");
     *ret_escaped = false;
     for (;;) {
-        scan->at = skip_plain(scan->at, scan->end);
+        scan->at = json_skip_plain(scan->at, scan->end);
         if (scan->at == scan->end)
             return fail(scan, "unterminated string");
         uint8_t byte = *scan->at;

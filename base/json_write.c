@@ -1,5 +1,6 @@
 #include "base/json_write.h"
 
+#include "base/json_plain.h"
 #include "base/utf8.h"
 
 #include <inttypes.h>
@@ -79,6 +80,8 @@ void json_write_text(struct json_writer *json, struct slice text)
         size_t length = utf8_length(text.data + at, text.length - at);
         if (length != 0 && byte >= 0x20 && byte != '"' && byte != '\\') {
             at += length;
+            if (length == 1)
+                at = (size_t)(json_skip_plain(text.data + at, text.data + text.length) - text.data);
             continue;
         }
         encoder_bytes(json->out, slice_of(text.data + plain, at - plain));

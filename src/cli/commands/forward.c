@@ -118,26 +118,26 @@ static void begin_job(struct forwarder *forwarder, struct forward_job *job, uint
     forwarder->gather_ms = now_ms + GATHER_MS;
 }
 
-/* Returns how many requests the list has, or -1 if it is none of requests. */
-static int begin_jobs(struct forwarder *forwarder, struct slice list, uint64_t now_ms)
+/* Returns how many requests the next value has, or -1 if it is no list of requests. Each one begins
+ * as soon as it is read, so that the service works meanwhile. */
+static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint64_t now_ms)
 {
-    struct json_scan scan = json_scan_of(list);
-    struct json_value item;
     int count = 0;
-    json_scan_enter(&scan, KIND_ARRAY);
-    for (; json_scan_item(&scan, &item); count++) {
+    json_scan_enter(scan, KIND_ARRAY);
+    for (; json_scan_next(scan); count++) {
         struct forward_job *job = TAILQ_FIRST(&forwarder->spare);
         if (job != NULL)
             TAILQ_REMOVE(&forwarder->spare, job, link);
         else
             job = memory_new_zeroed(1, sizeof *job);
-        if (forwarder->working >= forwarder->max || !forward_job_read(job, item.span, now_ms)) {
+        if (forwarder->working >= forwarder->max || !forward_job_read(job, scan, now_ms)) {
             TAILQ_INSERT_TAIL(&forwarder->spare, job, link);
             return -1;
         }
         begin_job(forwarder, job, now_ms);
     }
-    return json_scan_end(&scan) ? count : -1;
+    json_scan_leave(scan, KIND_OBJECT);
+    return scan->failure == NULL ? count : -1;
 }
 
 /* ---- Answers of the node ---- */
@@ -177,14 +177,15 @@ static bool take_answer(struct forwarder *forwarder, struct channel *channel,
                         const struct answer *answer, uint64_t now_ms)
 {
     struct json_scan scan = json_scan_of(answer->body);
-    struct json_value name, value, stale = {0};
+    struct json_value name, value = {0}, stale = {0};
     uint64_t publishers = 0;
     int count = -1;
     json_scan_enter(&scan, KIND_OBJECT);
-    while (json_scan_member(&scan, &name, &value)) {
-        if (json_value_is(&name, "data"))
-            count = begin_jobs(forwarder, value.span, now_ms);
-        else if (json_value_is(&name, "stale"))
+    while (json_scan_name(&scan, &name)) {
+        if (json_value_is(&name, "data") ? (count = begin_jobs(forwarder, &scan, now_ms)) < 0
+                                         : !json_scan_value(&scan, &value))
+            return false;
+        if (json_value_is(&name, "stale"))
             stale = value;
         else if (json_value_is(&name, "publishers"))
             (void)json_value_u64(&value, &publishers);

@@ -69,12 +69,11 @@ static bool read_method(struct forward_job *job, const struct json_value *value)
     return false;
 }
 
-bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_ms)
+bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t now_ms)
 {
-    struct json_scan scan = json_scan_of(json);
     struct json_value name, value;
     uint64_t seconds = 0;
-    bool good = json_scan_enter(&scan, KIND_OBJECT);
+    bool good = json_scan_enter(scan, KIND_OBJECT);
     arena_close(&job->arena);
     job->receipt = job->body = job->head.target = slice_of(NULL, 0);
     job->method = HTTP_POST;
@@ -83,7 +82,7 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     job->is_late = false;
     job->retry_seconds = job->status = 0;
     job->failure = job->headers = slice_of(NULL, 0);
-    while (good && json_scan_member(&scan, &name, &value)) {
+    while (good && json_scan_member(scan, &name, &value)) {
         if (json_value_is(&name, "receipt"))
             good = read_text(job, &value, &job->receipt);
         else if (json_value_is(&name, "method"))
@@ -102,7 +101,9 @@ bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_m
     job->head.method = slice_text(http_method_text(job->method));
     job->timeout_ms = seconds * 1000;
     job->began_ms = now_ms;
-    return good && job->receipt.length > 0 && seconds > 0 && seconds <= INT32_MAX / 1000;
+    json_scan_leave(scan, KIND_ARRAY);
+    return good && scan->failure == NULL && job->receipt.length > 0 && seconds > 0 &&
+           seconds <= INT32_MAX / 1000;
 }
 
 static bool is_link(const struct forward_job *job)

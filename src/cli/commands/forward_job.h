@@ -6,6 +6,7 @@
 #ifndef POSTOFFICE_CLI_FORWARD_JOB_H
 #define POSTOFFICE_CLI_FORWARD_JOB_H
 
+#include "base/json_scan.h"
 #include "base/list.h"
 #include "base/memory.h"
 #include "forward_service.h"
@@ -39,8 +40,8 @@ struct forward_job {
     struct kept_answer kept;
 };
 
-/* Reads one element of a poll's `data`. Returns false if it is no request. */
-bool forward_job_read(struct forward_job *job, struct slice json, uint64_t now_ms);
+/* Reads the next element of a poll's `data`. Returns false if it is no request. */
+bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t now_ms);
 /* Returns false if the job has its result already. Otherwise done() will be called, and must call
  * forward_job_end(). */
 bool forward_job_begin(struct forward_job *job, struct forward_service *service,

@@ -96,11 +96,31 @@ static void test_random_bytes_are_json(void **state)
     }
 }
 
+static void test_any_ascii_byte_at_any_place_is_read_back(void **state)
+{
+    uint8_t bytes[50];
+    (void)state;
+    for (size_t place = 0; place < sizeof bytes * 0x80; place++) {
+        struct encoder out = {0};
+        struct json_writer json = json_writer_of(&out);
+        memset(bytes, 'a', sizeof bytes);
+        bytes[place % sizeof bytes] = (uint8_t)(place / sizeof bytes);
+        json_write_text(&json, slice_of(bytes, sizeof bytes));
+        json_t *value =
+            json_loadb((const char *)out.data, out.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        assert_int_equal(json_string_length(value), sizeof bytes);
+        assert_memory_equal(json_string_value(value), bytes, sizeof bytes);
+        json_decref(value);
+        encoder_close(&out);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_members_and_commas),
         cmocka_unit_test(test_times),
+        cmocka_unit_test(test_any_ascii_byte_at_any_place_is_read_back),
         cmocka_unit_test(test_bad_utf8_is_replaced),
         cmocka_unit_test(test_random_bytes_are_json),
     };
