@@ -4,7 +4,6 @@
 # The NAME of objects and volumes, which cannot be changed later. Empty: the release's name, or
 # what the manual says under "Helm".
 fullnameOverride: ""
-useFullnameOverride: false # `helm template` and Argo CD need true beside it: see there.
 
 image:
   repository: postoffice

@@ -87,10 +87,6 @@ def kubernetes_with(objects):
             answers["/apis"]["groups"].append({"name": group, "versions": versions})
     kind, name = "PersistentVolumeClaim", "persistentvolumeclaims"
     answers["/api/v1"]["resources"].append({"name": name, "kind": kind, "namespaced": True})
-    claims = [each for key, each in objects.items() if key[0] == kind]
-    answers[f"/api/v1/namespaces/default/{name}"] = {
-        "apiVersion": "v1", "kind": f"{kind}List", "items": claims
-    }  # fmt: skip
     for (kind, name), each in objects.items():
         answers[f"/api/v1/namespaces/default/{kind.lower()}s/{name}"] = each
 
@@ -161,6 +157,11 @@ def test_a_dependency_that_has_its_parents_name_keeps_it(tmp_path):
     assert what_must_stay(named) == what_must_stay(installed)
 
 
+def volume_of(name):
+    kind, metadata = "PersistentVolumeClaim", {"name": f"data-{name}-0", "labels": {NAME: name}}
+    return {(kind, metadata["name"]): {"apiVersion": "v1", "kind": kind, "metadata": metadata}}
+
+
 def as_installed(tmp_path, installed, chart, values):
     """What `helm upgrade events` makes of a cluster with these objects."""
     (tmp_path / "own.json").write_text(json.dumps(values))
@@ -177,32 +178,34 @@ def test_fullname_override_never_renames_a_cluster(tmp_path, version, parent):
         for chart in (CHARTS[version], CHART)
     )
 
-    def values(**more):
-        own = {"fullnameOverride": "other", **more}
-        return {"postoffice": own} if parent else own
-
-    installed = helm(tmp_path, "events", old, **values())
+    own = {"fullnameOverride": "other"}
+    values = {"postoffice": own} if parent else own
+    installed = helm(tmp_path, "events", old, **values)
     (name,) = (name for kind, name in installed if kind == "StatefulSet")
-    claim = {"metadata": {"name": f"data-{name}-0", "labels": {NAME: name}}}
-    for left in (installed, {("PersistentVolumeClaim", f"data-{name}-0"): claim}):
-        done = as_installed(tmp_path, left, new, values())
-        if parent and name == "events":  # It could also be a second copy of the chart.
-            assert "useFullnameOverride" in done.stderr
-        else:
-            assert what_must_stay(objects_in(done)) == what_must_stay(installed)
-    # Argo CD renders without a cluster, so the values must say which name it has.
-    (tmp_path / "own.json").write_text(json.dumps(values()))
-    assert "useFullnameOverride" in refusal("events", new, "-f", tmp_path / "own.json")
-    said = values(useFullnameOverride=True) if name == "other" else values(fullnameOverride="")
-    assert what_must_stay(helm(tmp_path, "events", new, **said)) == what_must_stay(installed)
+    for left in (installed, volume_of(name)):
+        upgraded = objects_in(as_installed(tmp_path, left, new, values))
+        assert what_must_stay(upgraded) == what_must_stay(installed)
+        again = objects_in(as_installed(tmp_path, upgraded, new, values))
+        assert what_must_stay(again) == what_must_stay(installed)
+    # Argo CD renders without a cluster, so the value counts, as it did in 0.4.0.
+    assert ("StatefulSet", "other") in helm(tmp_path, "events", new, **values)
 
 
-def test_fullname_override_names_only_a_new_cluster(tmp_path):
-    values = {"fullnameOverride": "other"}
-    assert ("StatefulSet", "other") in objects_in(as_installed(tmp_path, {}, CHART, values))
-    values["useFullnameOverride"] = True
-    done = as_installed(tmp_path, helm(tmp_path, "events"), CHART, values)
-    assert "the cluster runs as events" in done.stderr
+def test_fullname_override_names_a_new_cluster(tmp_path):
+    done = as_installed(tmp_path, {}, CHART, {"fullnameOverride": "other"})
+    assert ("StatefulSet", "other") in objects_in(done)
+
+
+@pytest.mark.parametrize("first", [CHARTS["0.4.0"], CHART], ids=["0.4.0", "today"])
+def test_a_second_copy_joins_a_running_release(tmp_path, first):
+    installed = helm(tmp_path, "events", parent_of(first, tmp_path / "one", "shop"))
+    installed |= volume_of("events")
+    both = parent_of(CHART, tmp_path / "two", "shop")
+    copies = [{"name": "postoffice", "version": "*", **more} for more in ({}, {"alias": "second"})]
+    chart = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": copies}
+    (both / "Chart.yaml").write_text(json.dumps(chart))
+    done = as_installed(tmp_path, installed, both, {"second": {"fullnameOverride": "other"}})
+    assert {name for kind, name in objects_in(done) if kind == "StatefulSet"} == {"events", "other"}
 
 
 # ---- The values of each release ----
@@ -229,7 +232,10 @@ LOOSE_VALUES = {
 # Values by the version that first took them. Only 0.4.0 refused the loose ones.
 VALUES = {
     "0.3.0": {"none": {}, "all": RELEASED_VALUES, "loose": LOOSE_VALUES},
-    "0.4.0": {"new": {**EVERYTHING, "openshift": True, "networkPolicy": {"enabled": False}}},
+    "0.4.0": {
+        "new": {**EVERYTHING, "openshift": True, "networkPolicy": {"enabled": False}},
+        "named": {"fullnameOverride": "other"},
+    },
 }
 
 
@@ -308,7 +314,7 @@ def test_any_release_has_valid_names_and_a_job_that_alerts_know(tmp_path, releas
 @pytest.mark.parametrize(
     "setting, named",
     [
-        ("fullnameOverride=A_b,useFullnameOverride=true", "fullnameOverride"),
+        ("fullnameOverride=A_b", "fullnameOverride"),
         ("service.type=Nodeport", "type"),
         ("replicas=three", "replicas"),
         ("replicas=2", "2 is not possible"),

@@ -40,38 +40,37 @@ name, as in 0.3.0, wherever that is possible.
 {{- end }}
 
 {{/*
-Takes the context, fullnameOverride and the parent charts. 0.3.0 ignored that value and 0.4.0 used
-it, so the name is that of the cluster or the volumes that exist. A guess could give new volumes.
+Takes the context and the parent charts. Is empty unless the cluster of the release's name is this
+chart's. In a dependency it may be that of another copy: since 0.5.0 its Service says whose it is, and
+0.3.0, which set no appProtocol, had no second copies.
+*/}}
+{{- define "postoffice.ownsRelease" -}}
+{{- $top := index . 0 }}
+{{- $nodes := lookup "v1" "Service" $top.Release.Namespace (print $top.Release.Name "-nodes") }}
+{{- $owner := dig "metadata" "annotations" "postoffice/chart" "" $nodes }}
+{{- if or (not (index . 1)) (eq $owner (dir $top.Template.BasePath)) (not (contains "appProtocol" (toJson $nodes.spec))) }}yes{{ end }}
+{{- end }}
+
+{{/* Takes the context and a name. Is empty unless Helm sees a volume of that name. */}}
+{{- define "postoffice.hasVolume" -}}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" (index . 0).Release.Namespace (printf "data-%s-0" (index . 1)) }}
+{{- if eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $claim) (index . 1) }}yes{{ end }}
+{{- end }}
+
+{{/*
+Takes the context, fullnameOverride and the parent charts. 0.3.0 ignored that value, so a cluster or
+volumes of the release's name keep it, if Helm can see them.
 */}}
 {{- define "postoffice.overridden" -}}
 {{- $top := index . 0 }}
 {{- $override := index . 1 }}
-{{- $parents := index . 2 }}
 {{- $release := $top.Release.Name }}
-{{- $name := "" }}
+{{- $name := $override }}
 {{- if include "postoffice.runs" (list $top $override) }}
-  {{- $name = $override }}
 {{- else if include "postoffice.runs" (list $top $release) }}
+  {{- if include "postoffice.ownsRelease" (list $top (index . 2)) }}{{ $name = $release }}{{ end }}
+{{- else if and (include "postoffice.hasVolume" (list $top $release)) (not (include "postoffice.hasVolume" (list $top $override))) }}
   {{- $name = $release }}
-{{- else if not $top.Values.useFullnameOverride }}
-  {{- /* Without a cluster to ask, there is not even an empty list. */}}
-  {{- with lookup "v1" "PersistentVolumeClaim" $top.Release.Namespace "" }}
-    {{- $claims := list }}
-    {{- range .items }}
-      {{- $owner := dig "metadata" "labels" "app.kubernetes.io/name" "" . }}
-      {{- if eq .metadata.name (printf "data-%s-0" $owner) }}{{ $claims = append $claims $owner }}{{ end }}
-    {{- end }}
-    {{- $name = ternary $release $override (and (has $release $claims) (not (has $override $claims))) }}
-  {{- end }}
-{{- end }}
-{{- /* In a dependency, the cluster of the release's name may belong to another copy of the chart. */}}
-{{- if $top.Values.useFullnameOverride }}
-  {{- if and (eq $name $release) (not $parents) }}
-    {{- fail (printf "fullnameOverride: the cluster runs as %s, and would lose its volumes under another name" $release) }}
-  {{- end }}
-  {{- $name = $override }}
-{{- else if or (not $name) (and (eq $name $release) $parents) }}
-  {{- fail (printf "fullnameOverride: cannot tell whether the cluster is named %s or %s, and the wrong name would give it empty volumes. If the StatefulSet is %s, as the chart 0.3.0 named it, remove fullnameOverride. If it is %s, or new, set useFullnameOverride: true" $release $override $release $override) }}
 {{- end }}
 {{- if and (eq $name $override) (not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name)) }}
   {{- fail "fullnameOverride: up to 52 small letters, digits and hyphens are expected, beginning with a letter" }}
@@ -119,7 +118,7 @@ it, so the name is that of the cluster or the volumes that exist. A guess could 
   "networkPolicy" "enabled"
   "monitoring" "enabled secret labels"
   "patches" "statefulSet container service serviceMonitor networkPolicy" }}
-{{- $others := list "global" "enabled" "fullnameOverride" "useFullnameOverride" "replicas"
+{{- $others := list "global" "enabled" "fullnameOverride" "replicas"
   "existingSecret" "resources" "openshift" "nodeSelector" "tolerations" "affinity"
   "topologySpreadConstraints" "priorityClassName" "serviceAccountName" "podLabels" "podAnnotations"
   "definitionsConfigMap" "extraEnv" "extraVolumeMounts" "extraVolumes" }}

@@ -22,6 +22,9 @@ kind: Service
 metadata:
   name: {{ include "postoffice.name" . }}-nodes
   labels: {app.kubernetes.io/name: {{ include "postoffice.name" . | quote }}, postoffice/scrape: "true"}
+  {{- if contains "/charts/" .Template.BasePath }}
+  annotations: {postoffice/chart: {{ dir .Template.BasePath | quote }}}
+  {{- end }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
