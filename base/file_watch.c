@@ -6,11 +6,14 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
-enum { CHECK_MS = 1000 };
+enum {
+    CHECK_MS = 1000,
+    MOVES_MAX = 5, /* Files that never rest must not keep a revoked token alive. */
+};
 
 struct file_list {
     size_t count;
-    bool is_moving; /* The last check has found other marks than the one before. */
+    unsigned moves; /* Checks in a row that have found other marks than the one before. */
     struct listed_file {
         char *path;
         uint64_t reported;
@@ -42,14 +45,15 @@ static void list_free(struct file_list *list)
 static void check_files(uv_work_t *work)
 {
     struct file_list *list = ((struct file_watch *)work->data)->checking;
-    list->is_moving = false;
+    bool is_moving = false;
     for (size_t i = 0; i < list->count; i++) {
         struct file_stamp stamp = file_stamp(list->files[i].path);
         if (stamp.is_pipe)
             continue;
-        list->is_moving |= stamp.mark != list->files[i].seen;
+        is_moving |= stamp.mark != list->files[i].seen;
         list->files[i].seen = stamp.mark;
     }
+    list->moves = is_moving ? (list->moves + 1) % MOVES_MAX : 0;
 }
 
 static void on_checked(uv_work_t *work, int status)
@@ -63,7 +67,7 @@ static void on_checked(uv_work_t *work, int status)
         list_free(list);
         return;
     }
-    for (size_t i = 0; !list->is_moving && i < list->count; i++) {
+    for (size_t i = 0; list->moves == 0 && i < list->count; i++) {
         has_changed |= list->files[i].reported != list->files[i].seen;
         list->files[i].reported = list->files[i].seen;
     }
@@ -99,6 +103,7 @@ void file_watch_set(struct file_watch *watch, const struct watched_file *files, 
         return;
     watch->files = memory_new(sizeof *watch->files + count * sizeof *watch->files->files);
     watch->files->count = count;
+    watch->files->moves = 0;
     for (size_t i = 0; i < count; i++)
         watch->files->files[i] = (struct listed_file){
             .path = memory_text(files[i].path), .reported = files[i].mark, .seen = files[i].mark};

@@ -4,8 +4,8 @@
  *     calls:                                      changed()
  *
  * There may be thousands, so one job in libuv's pool checks all files of a watch every second. A
- * change is reported once they were all unchanged for a second: a certificate and its key are rarely
- * written at the same moment. So is a file that vanishes: the code that loads it logs why.
+ * change is reported once they were all unchanged for a second, or after five: a certificate and its
+ * key are rarely written at the same moment. So is a file that vanishes: its loader logs why.
  * Thread: the loop; any for file_stamp(). */
 #ifndef POSTOFFICE_BASE_FILE_WATCH_H
 #define POSTOFFICE_BASE_FILE_WATCH_H

@@ -234,6 +234,16 @@ def test_a_changed_file_is_read_without_a_signal(guarded, file):
     )
 
 
+def test_a_file_that_never_rests_is_read_too(guarded, file):
+    token = make_token(file, "later", "read")
+
+    def is_known():
+        os.utime(file)
+        return guarded.get("/api/topics", headers=bearer(token)).status == 200
+
+    wait_until(is_known, "the new token is known")
+
+
 def test_a_bad_file_at_reload_keeps_the_old_tokens(guarded, file):
     sound = file.read_text()
     for content in ("boss admin\n", sound + "x y z\n", None):
