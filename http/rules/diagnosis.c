@@ -182,7 +182,9 @@ static const char *remedy(const struct attempt *error)
         return "Raise the leader's limit of open files.";
     if (error->status == 401 || error->status == 403)
         return "Check the publisher's credentials.";
-    if (error->status == 404 || error->status == 405 || error->class == ATTEMPT_HTTP_3XX)
+    if (error->status == 405)
+        return "Check the publisher's method and URL.";
+    if (error->status == 404 || error->class == ATTEMPT_HTTP_3XX)
         return "Check the publisher's URL.";
     if (error->status == 429)
         return "Raise the target's limit, or wait: the publisher slows down by itself.";
