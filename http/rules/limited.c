@@ -150,7 +150,7 @@ void limited_mark_publisher(enum role limited, uint32_t level, const struct publ
     bool sets_server =
         has_server && (old == NULL || !slice_equal(old->oauth_token_url, new->oauth_token_url));
     if (limited == ROLE_SUBSCRIBE) {
-        new->url_is_customers |= sets_target || sets_server;
+        new->url_is_customers |= sets_target || sets_server || old->method != new->method;
         new->is_customers |= sets_target || sets_server || old->body_format != new->body_format;
     } else if (old == NULL || (!keeps_host(old->target, new->target) &&
                                !keeps_host(old->oauth_token_url, new->oauth_token_url))) {

@@ -60,9 +60,9 @@ uint32_t limited_publishers_max(enum role limited, const struct topic_options *t
 bool limited_moves_credentials(enum role limited, enum publisher_type type);
 /* Records in `new` what a customer has chosen:
  *
- *     url_is_customers   the target or the token URL, until somebody else changes their hosts.
+ *     url_is_customers   the target, method or token URL, until somebody else changes the hosts.
  *                        --target-allow does not apply to them
- *     is_customers       those, or the format, at any time. Nothing is signed for the publisher
+ *     is_customers       those URLs or the format, at any time. Nothing is signed for the publisher
  *                        with the secret of an inbox */
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,
                             struct publisher_options *new);

@@ -339,7 +339,9 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     moved = vendor.publisher(f"{named}/old", active=False)["id"]
     assert patch(customer, moved, target=f"{named}/moved", active=True).status == 200
     with_token = customer.publisher(f"{outside.url}/oauth", **oauth)["id"]
-    for each in (made, moved, with_token):
+    put = vendor.publisher(f"{named}/put", active=False)["id"]
+    assert patch(customer, put, method="PUT", active=True).status == 200
+    for each in (made, moved, with_token, put):
         error = wait_until(lambda: vendor.publisher_state(each)["last_error"], "it is refused")
         assert "not a public address" in error["text"] and "--" not in error["text"]
     for literal in ({"target": internal.url}, {**oauth, "oauth_token_url": internal.url}):
