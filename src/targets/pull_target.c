@@ -139,11 +139,8 @@ static void take_result(struct pull_target *target, struct request *request,
                               .response = given->body,
                               .answer_headers = given->headers};
     struct target_result result = {.end = TARGET_ATTEMPTED, .answer = given->body};
-    const struct answered_request answered = {
-        .outgoing = &request->outgoing,
-        .secret_url =
-            request->options.target_is_secret ? (const char *)request->options.target.data : NULL,
-        .is_test = request->send.test};
+    const struct answered_request answered = {.outgoing = &request->outgoing,
+                                              .is_test = request->send.test};
     kept_answer_take(&target->answer, &answered, &attempt);
     if (status == 0 && attempt.response.length == 0)
         attempt.response = slice_text("the receiver cannot reach its service");

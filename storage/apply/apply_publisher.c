@@ -208,7 +208,7 @@ static void circuit_forget(struct progress *progress)
 
 static int update(struct store *store, struct publisher_state *publisher,
                   struct command_publisher_update *update, struct publisher_row *row,
-                  struct command_result *result, struct error *error)
+                  uint64_t time_ms, struct command_result *result, struct error *error)
 {
     bool taken = false;
     struct key from = key_of_target(publisher->topic_id, row->options.type, row->options.target);
@@ -230,10 +230,10 @@ static int update(struct store *store, struct publisher_state *publisher,
     }
     if (!slice_equal(row->options.filter, update->options.filter))
         topic_sweep_again(store, publisher->topic_id, 0, UINT64_MAX);
+    /* Attempts have the leader's time too. The store's clock stays ahead after a wrong one. */
     if (store->level >= FEATURE_LEVEL_ATTEMPTS)
-        row->former_targets =
-            former_targets_change(row->former_targets, &row->options, &update->options,
-                                  store->global.clock_ms, &store->arena);
+        row->former_targets = former_targets_change(row->former_targets, &row->options,
+                                                    &update->options, time_ms, &store->arena);
     row->options = update->options;
     row->updated_ms = store->global.clock_ms;
     machine_set_publisher_options(publisher, &row->options);
@@ -261,7 +261,7 @@ int apply_publisher_update(struct store *store, const struct command *command,
         return 0;
     }
     result->id = publisher->id;
-    return update(store, publisher, &decoded, &row, result, error);
+    return update(store, publisher, &decoded, &row, command->time_ms, result, error);
 }
 
 /* ---- Circuit ---- */

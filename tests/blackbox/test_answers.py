@@ -1,5 +1,6 @@
 """What attempts and tests show of a target's answer, and of where they went."""
 
+import contextlib
 import json
 
 import pytest
@@ -7,7 +8,9 @@ import pytest
 import openapi
 from node import run_program, wait_until
 from puller import Forward
+from raw_receiver import RawReceiver, read_request
 from receiver import Reply, fail
+from test_clock import REAL_MONOTONIC, library
 from test_customers import new_token
 from test_feature_level import held_node, wait_level
 
@@ -81,11 +84,52 @@ def test_a_redirect_of_a_secret_url_shows_only_its_host(node, receiver):
         ("//new.example?s3cret", "//new.example?***"),
         ("/T0/s3cret", "/***"),
         ("s3cret", "***"),
+        ("s3cret//s3cret", "***"),
     ]:
         receiver.behaviour = fail(301, headers={"location": location})
         test = node.post(f"/api/publishers/{publisher}/test", {}).json()["data"]["test"]
         assert test["response_headers"]["location"] == shown
         assert "/hook" not in test["target"]
+
+
+@pytest.mark.sanitize
+def test_odd_headers_are_left_out_and_tickets_masked(node):
+    heads = [
+        (b"location: https://a.example/in?" + b"s" * 5000, {"location": "https://a.example/in?***"}),
+        (b"location: /in;jsessionid=s3cret", {"location": "/in;***"}),
+        (b"refresh: 0; url=/in?s3cret\r\nx-api-key: s3cret", {"refresh": "***", "x-api-key": "***"}),
+        (b"\xffrequest-id: 1\r\n\xferequest-id: 2\r\nx\0request-id: 3", {}),
+        (b"allow: PUT\r\n\tx-request-id: folded", {"allow": "PUT"}),
+    ]
+    unsent = iter(heads)
+
+    def serve(connection, _number):
+        stream = connection.makefile("rb")
+        while read_request(stream):
+            head = next(unsent)[0]
+            connection.sendall(b"HTTP/1.1 302 Found\r\n" + head + b"\r\ncontent-length: 0\r\n\r\n")
+
+    node.topic()
+    with contextlib.closing(RawReceiver(serve)) as target:
+        publisher = node.publisher(target.url)["id"]
+        tests = [node.post(f"/api/publishers/{publisher}/test", {}).json() for _ in heads]
+    shown = [each["data"]["test"]["response_headers"] for each in tests]
+    assert shown == [{**kept, "content-length": "0"} for _, kept in heads]
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_clock_that_was_ahead_puts_no_attempt_at_a_former_target(new_node, receiver):
+    node = new_node(prefix=["env", f"LD_PRELOAD={library()}", "FAKETIME=+600s", *REAL_MONOTONIC])
+    wait_level(node)
+    node.topic()
+    publisher = node.publisher(f"{receiver.url}/old")["id"]
+    assert node.stop() == 0
+    node.prefix = []
+    change(node.start(), publisher, target=receiver.url)
+    message = node.publish(1)["id"]
+    node.wait_state(message, "delivered")
+    assert delivery(node, message)["target"] == receiver.url
 
 
 def test_below_level_6_a_failure_keeps_no_headers_of_the_answer(new_node, receiver, tmp_path):

@@ -42,6 +42,10 @@ size_t http_exchange_on_body(char *bytes, size_t size, size_t count, void *argum
 static void keep_header(struct http_exchange *exchange, struct slice line)
 {
     const uint8_t *colon = memchr(line.data, ':', line.length);
+    const uint8_t *query = memchr(line.data, '?', line.length);
+    /* That of a redirect to a sign-on can be very long, and is never shown. */
+    if (query != NULL && slice_take_prefix(&(struct slice){line.data, line.length}, "location:"))
+        line.length = (size_t)(query + 1 - line.data);
     if (colon == NULL || line.length > BOUND_ANSWER_HEADER_BYTES ||
         exchange->answer_header_count == BOUND_ANSWER_HEADERS)
         return;

@@ -33,6 +33,15 @@ static bool is_token_byte(uint8_t byte)
            (byte != '\0' && strchr("!#$%&'*+-.^_`|~", byte) != NULL);
 }
 
+bool header_name_is_token(struct slice name)
+{
+    for (size_t i = 0; i < name.length; i++) {
+        if (!is_token_byte(name.data[i]))
+            return false;
+    }
+    return name.length > 0;
+}
+
 bool header_value_is_safe(struct slice value)
 {
     for (size_t i = 0; i < value.length; i++) {
@@ -47,10 +56,8 @@ const char *header_check(struct slice name, struct slice value)
 {
     if (name.length == 0 || name.length > BOUND_HEADER_NAME)
         return "must have a name of 1 to 128 bytes";
-    for (size_t i = 0; i < name.length; i++) {
-        if (!is_token_byte(name.data[i]))
-            return "has a name with characters that a header cannot have";
-    }
+    if (!header_name_is_token(name))
+        return "has a name with characters that a header cannot have";
     for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++) {
         if (slice_is_word(name, reserved[i]))
             return "is reserved, and cannot be set";

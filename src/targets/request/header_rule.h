@@ -13,6 +13,7 @@
 /* Returns why the header is not allowed (static), or NULL if it is. */
 const char *header_check(struct slice name, struct slice value);
 
+bool header_name_is_token(struct slice name);
 /* Returns whether the value has no line breaks, no control characters, and no space at its ends. */
 bool header_value_is_safe(struct slice value);
 

@@ -55,12 +55,14 @@ static size_t span_before(struct slice text, const char *stops)
     return length;
 }
 
-/* A redirect may carry a ticket in its query, and that of a secret URL may lead to a new secret. */
+/* A redirect may carry a ticket in its query or in `;jsessionid=`, and that of a secret URL may lead
+ * to a new secret. */
 static void write_location(struct encoder *out, const struct answered_request *request,
                            struct slice url)
 {
     size_t start = span_before(url, "/?#");
-    if (start + 1 < url.length && url.data[start] == '/' && url.data[start + 1] == '/') {
+    if (start + 1 < url.length && (start == 0 || url.data[start - 1] == ':') &&
+        url.data[start] == '/' && url.data[start + 1] == '/') {
         write_masked(out, request, slice_of(url.data, start + 2));
         url = slice_after(url, start + 2);
         size_t end = span_before(url, "/?#");
@@ -70,13 +72,22 @@ static void write_location(struct encoder *out, const struct answered_request *r
         write_masked(out, request, slice_of(url.data + host, end - host));
         url = slice_after(url, end);
     }
-    size_t shown = request->secret_url != NULL ? 0 : span_before(url, "?#");
+    size_t shown = request->secret_url != NULL ? 0 : span_before(url, ";?#");
     write_masked(out, request, slice_of(url.data, shown));
     if (shown == url.length)
         return;
-    if (strchr("/?#", url.data[shown]) != NULL)
+    if (strchr("/;?#", url.data[shown]) != NULL)
         encoder_u8(out, url.data[shown]);
     encoder_bytes(out, slice_text(SECRET_MASK));
+}
+
+static bool is_secret(struct slice name)
+{
+    static const char *const ends[] = {"cookie", "token", "secret", "api-key", "apikey"};
+    bool is_found = header_is_credential(name) || slice_is(name, "refresh"); /* A redirect too. */
+    for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
+        is_found |= ends_with(name, ends[i]);
+    return is_found;
 }
 
 /* Joins the values of all headers with this name, as HTTP allows. */
@@ -84,7 +95,7 @@ static void write_values(struct encoder *out, const struct answered_request *req
                          struct slice name, struct slice headers)
 {
     struct slice each, value;
-    if (header_is_credential(name) || ends_with(name, "cookie") || ends_with(name, "token")) {
+    if (is_secret(name)) {
         encoder_bytes(out, slice_text(SECRET_MASK));
         return;
     }
@@ -118,12 +129,13 @@ static void write_headers(struct encoder *out, const struct answered_request *re
     struct slice rest = headers, name, value;
     while (text_list_next(&rest, &name) == 0 && text_list_next(&rest, &value) == 0) {
         char lower[NAME_MAX_BYTES + 1] = "";
-        if (name.length > NAME_MAX_BYTES || !(request->is_test || is_kept_with_failure(name)))
+        if (name.length > NAME_MAX_BYTES || !header_name_is_token(name) ||
+            !(request->is_test || is_kept_with_failure(name)))
             continue;
         for (size_t i = 0; i < name.length; i++)
             lower[i] = (char)tolower(name.data[i]);
         name = slice_text(lower);
-        if (name.length == 0 || has_name(encoder_slice(out), name))
+        if (has_name(encoder_slice(out), name))
             continue;
         values.length = 0;
         write_values(&values, request, name, headers);
