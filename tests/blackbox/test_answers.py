@@ -68,7 +68,8 @@ def test_a_failure_keeps_what_helps_and_a_test_shows_all(node, receiver, target)
     openapi.load()["testPublisher"].check(answer)
     test = answer.json()["data"]["test"]
     assert (test["class"], test["response"], test["target"]) == (None, "no channel ***", target)
-    assert test["response_headers"].items() >= {**KEPT, "set-cookie": "***", "x-other": "<b>"}.items()
+    wanted = {**KEPT, "set-cookie": "***", "x-other": "<b>"}
+    assert test["response_headers"].items() >= wanted.items()
     env = {"POSTOFFICE_TOKEN": node.token or ""}
     for command in (("publisher", "test", str(publisher)), ("message", "show", str(message))):
         shown = run_program(*command, "--url", node.url, env=env).stdout
@@ -95,9 +96,9 @@ def test_a_redirect_of_a_secret_url_shows_only_its_host(node, receiver):
 @pytest.mark.sanitize
 def test_odd_headers_are_left_out_and_tickets_masked(node):
     heads = [
-        (b"location: https://a.example/in?" + b"s" * 5000, {"location": "https://a.example/in?***"}),
+        (b"location: /in?" + b"s" * 5000, {"location": "/in?***"}),
         (b"location: /in;jsessionid=s3cret", {"location": "/in;***"}),
-        (b"refresh: 0; url=/in?s3cret\r\nx-api-key: s3cret", {"refresh": "***", "x-api-key": "***"}),
+        (b"refresh: 0; url=?s3cret\r\nx-api-key: s3cret", {"refresh": "***", "x-api-key": "***"}),
         (b"\xffrequest-id: 1\r\n\xferequest-id: 2\r\nx\0request-id: 3", {}),
         (b"allow: PUT\r\n\tx-request-id: folded", {"allow": "PUT"}),
     ]

@@ -351,9 +351,9 @@ def test_the_command_makes_lists_and_revokes(file):
     done = run_program("token", "list", f"--file={file}")
     assert done.returncode == 0
     assert [line.split() for line in done.stdout.splitlines()] == [
-        ["NAME", "ROLE", "TOPICS", "EXPIRES", "(UTC)", "MAY", "CANCEL"],
-        ["boss", "admin", "*", "-", "-"],
-        ["shop", "publish", "orders,returns", "-", "-"],
+        ["NAME", "ROLE", "TOPICS", "EXPIRES", "(UTC)", "MAY", "CANCEL", "OVERLAP", "ENDS", "(UTC)"],
+        ["boss", "admin", "*", "-", "-", "-"],
+        ["shop", "publish", "orders,returns", "-", "-", "-"],
     ]
     again = run_program("token", "create", "--name=boss", "--role=read", f"--file={file}")
     assert again.returncode == 1
