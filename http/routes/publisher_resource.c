@@ -250,14 +250,15 @@ void publisher_rotate(struct request *request)
 
 static void on_tested(struct request *request, const struct backend_result *result)
 {
+    const struct publisher_options *options = &result->publishers.all[0].publisher.options;
+    struct attempt test = *result->publishers.test;
     struct arena arena = {0};
     struct json_writer json = request_data_begin(request);
+    limited_hide_test(request->caller.role, options, &test);
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, false);
     json_write_name(&json, "test");
-    attempt_write(&json, result->publishers.test,
-                  publisher_target_shown(&result->publishers.all[0].publisher.options, &arena),
-                  request->caller.role);
+    attempt_write(&json, &test, publisher_target_shown(options, &arena), request->caller.role);
     arena_close(&arena);
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);

@@ -22,6 +22,16 @@ bool limited_sees_sources(enum role role)
     return role != ROLE_SUBSCRIBE;
 }
 
+void limited_hide_test(enum role role, const struct publisher_options *options,
+                       struct attempt *test)
+{
+    if (limited_sees_sources(role) || options->url_is_customers)
+        return;
+    test->answer_headers.length = 0;
+    if (test->class == ATTEMPT_OK)
+        test->response.length = 0;
+}
+
 void limited_hide_topic(enum role role, struct topic_options *options)
 {
     if (limited_sees_sources(role))

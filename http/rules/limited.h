@@ -35,6 +35,10 @@ bool limited_has_topic(struct slice topics, struct slice topic);
 bool limited_sees_sources(enum role role);
 /* Removes the options that this role is not told. */
 void limited_hide_topic(enum role role, struct topic_options *options);
+/* Removes from a test's result what this role is not told: of a URL that somebody else has chosen,
+ * a customer sees only the body of a failure. */
+void limited_hide_test(enum role role, const struct publisher_options *options,
+                       struct attempt *test);
 
 /* ---- Topics. `default_bytes` is --topic-max-bytes, and `old` is NULL for a new one. ---- */
 

@@ -11,7 +11,7 @@ from puller import Forward
 from raw_receiver import RawReceiver, read_request
 from receiver import Reply, fail
 from test_clock import REAL_MONOTONIC, library
-from test_customers import new_token
+from test_customers import limited, new_token
 from test_feature_level import held_node, wait_level
 
 KEY = "k3y-0f-the-target"
@@ -175,3 +175,16 @@ def test_each_attempt_names_the_target_that_got_it(node, receiver, seed):
         assert shown.get("publisher_target", shown["target"]) == urls[-1]
     change(node, publisher, target_is_secret=True)
     assert "/hook" not in json.dumps(node.messages() + [node.message(messages[-2])])
+
+
+def test_a_customer_sees_a_success_only_of_a_url_that_it_chose(node, receiver):
+    receiver.behaviour = fail(200, headers=HEADERS, body=b"inner")
+    wait_level(node)
+    node.topic()
+    node.token = new_token(node, "admin", "admin")
+    customer = limited(node, "orders")
+    for owner, shown in ((node, None), (customer, "inner")):
+        publisher = owner.publisher(f"{receiver.url}/{shown}")["id"]
+        test = customer.post(f"/api/publishers/{publisher}/test", {}).json()["data"]["test"]
+        assert (test["status"], test["response"]) == (200, shown)
+        assert (test["response_headers"] is None) == (shown is None)
