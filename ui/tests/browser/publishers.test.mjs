@@ -384,7 +384,7 @@ test('a failing origin host shows in the overview and in the list of topics', as
     const topic = { name: 'fetches', origin_host: `${receiver.url}/origin/`, recovery_enabled: true }
     await cluster.api('POST', '/api/topics', topic)
     const page = await visit(t, '', { as: 'read' })
-    await says(page, /origin host fails: the answer was 500/)
+    await page.locator('[data-kind=recovery_fails]', { hasText: /origin host fails.*the answer was 500/ }).waitFor()
     await page.goto('topics')
     await says(page, /origin host fails: the answer was 500/)
     await page.goto('about:blank')
