@@ -10,8 +10,10 @@ import { Mark } from './mark.tsx'
 
 const shownOfKind = 5
 
+const needsDecision = ({ kind }: Trouble): boolean => kind === 'ambiguous' || kind === 'dead_letters'
+
 function pageOf(trouble: Trouble): string {
-    if (trouble.kind === 'ambiguous' || trouble.kind === 'dead_letters') return 'dead'
+    if (needsDecision(trouble)) return 'dead'
     if (trouble.publisher !== null) return `publishers/${trouble.publisher}`
     return trouble.topic === null ? 'cluster' : topicPage(trouble.topic)
 }
@@ -65,10 +67,10 @@ function List(props: { list: TroubleList; kinds: TroubleList['counts']; without:
     )
 }
 
-/** Leaves out the publishers that the page shows in another place. */
+/** Leaves out the backlogs of the publishers that the page shows in another place. */
 export function Troubles(props: { list: TroubleList; shownElsewhere: number[] }) {
     const { list } = props
-    const without = new Set(list.data.filter((one) => props.shownElsewhere.includes(one.publisher ?? 0)))
+    const without = new Set(list.data.filter((one) => !needsDecision(one) && props.shownElsewhere.includes(one.publisher ?? 0)))
     const kinds = list.counts.filter(({ kind }) => list.data.some((one) => one.kind === kind && !without.has(one)))
     const grave = kinds.filter((one) => one.severity !== 'info')
     const notes = kinds.filter((one) => one.severity === 'info')

@@ -60,6 +60,13 @@ function told(trouble: Trouble, seen: Seen, grave: boolean): Health {
     return { ...looks[trouble.severity], strong: subject === '' ? first : `${subject}: ${first}`, rest: second, grave }
 }
 
+/** Among many targets and sites one is always down, which must not hide the trouble of a node. */
+function foremost(troubles: Trouble[]): Trouble | undefined {
+    const first = troubles.find((one) => one.severity !== 'info')
+    if (first?.kind !== 'publisher_stuck' && first?.kind !== 'site_silent') return first
+    return troubles.find((one) => typeof one.node === 'number') ?? first
+}
+
 function leaderless(cluster: Cluster, seen: Seen): Pick<Health, 'strong' | 'rest'> {
     if (isOutside(cluster)) {
         return { strong: `Node ${cluster.node} is in no cluster now.`, rest: 'It takes no messages and delivers none.' }
@@ -87,7 +94,7 @@ export function health(seen: Seen): Health {
     }
     // The list comes from the leader, so it is out of date in these cases.
     if (seen.cluster?.leader === null) return { ...grave, ...leaderless(seen.cluster, seen) }
-    const worst = seen.troubles?.find((one) => one.severity !== 'info')
+    const worst = foremost(seen.troubles ?? [])
     if (seen.refused !== undefined) {
         if (worst?.kind === 'disk_full') return told(worst, seen, true)
         if (seen.isCustomer === true) return { ...grave, strong: 'The service is disturbed.', rest: 'Events may be late.' }

@@ -30,6 +30,13 @@ test('the page has each trouble of the list, and is healthy without them', async
     await page.getByText('Notes').click()
     await says(page, data[3].command)
 
+    // A publisher that catches up can have dead letters too, of which its row says nothing.
+    const dead = { kind: 'dead_letters', severity: 'warning', text: '1 message was given up.' }
+    const json = { data: [{ ...data[2], ...dead }], counts: [{ ...dead, count: 1 }] }
+    await page.route('**/api/troubles', (route) => route.fulfill({ json }))
+    await page.locator('[data-kind=dead_letters]').waitFor()
+    await page.unroute('**/api/troubles')
+
     await cluster.api('POST', '/api/publishers/1/resume', {})
     await page.goto('publishers/1')
     await press(page, /^Pause/)
