@@ -6,6 +6,7 @@
 #include "storage/model/feature_level.h"
 
 #include <assert.h>
+#include <string.h>
 
 /* An inbox keeps headers that its topic chooses, and the leader checks their signature again. */
 static bool is_forwarded(const struct request *request, struct slice name)
@@ -118,10 +119,23 @@ static bool check_leader(struct request *request)
     return problem.status == 0;
 }
 
+/* A leader before 0.5.0 has no list of troubles, and an upgrade is when members are missing.
+ * Returns whether this node answers with what it knows. */
+static bool answer_for_leader(struct request *request)
+{
+    enum { TROUBLES_LEVEL = 6 };
+    if (strcmp(request->route->pattern, "/api/troubles") != 0 ||
+        !leader_is_below(request, TROUBLES_LEVEL))
+        return false;
+    request->consistency = BACKEND_LOCAL;
+    identity_confine(request);
+    return true;
+}
+
 void forward_send(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    if (!check_leader(request))
+    if (!check_leader(request) || answer_for_leader(request))
         return;
     struct encoder *out = request_scratch(request);
     encode_request(request, out);

@@ -39,8 +39,11 @@ struct survey *survey_begin(struct service_read *read, const struct backend_call
 
 int survey_read(struct survey *survey, struct view *view, struct error *error)
 {
-    int rc = survey_read_topics(survey, view, error);
-    return rc == 0 ? survey_read_publishers(survey, view, error) : rc;
+    int rc = survey_read_publishers(survey, view, error);
+    if (rc == 0)
+        rc = survey_read_topics(survey, view, error);
+    table_close(&survey->held);
+    return rc;
 }
 
 struct trouble_list *survey_end(struct survey *survey, bool live)

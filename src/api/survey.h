@@ -17,8 +17,9 @@ enum { SURVEY_LARGEST = 3 };
 /* The publishers to which the store alone gives one kind of trouble. */
 struct suspects {
     uint64_t count;
-    struct publisher_cursor oldest[BOUND_TROUBLES];
-    struct publisher_view *views; /* Of those. */
+    uint32_t kept;
+    struct publisher_cursor *oldest; /* `kept` of them. */
+    struct publisher_view *views;    /* Of those. */
 };
 
 struct survey {
@@ -33,6 +34,7 @@ struct survey {
     struct topic_losses *losses; /* By ascending id. */
     uint32_t loss_count;
     struct encoder recovered; /* The ids of the topics with recovery, as u32. */
+    struct table held;        /* By topic, a uint64_t: its deliveries that are not settled. */
     struct topic_size {
         uint32_t id;
         uint64_t bytes;

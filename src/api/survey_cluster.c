@@ -181,6 +181,8 @@ static void check_keys(struct survey *survey)
 
 void survey_add_cluster(struct survey *survey, const struct backend_status *status)
 {
+    if (limited_sees_sources(survey->role)) /* A customer does not publish. */
+        check_keys(survey);
     if (survey->reach.length > 0 || !limited_sees_sources(survey->role)) {
         if (!status->writable)
             add(survey, TROUBLE_NOT_WRITABLE,
@@ -189,7 +191,6 @@ void survey_add_cluster(struct survey *survey, const struct backend_status *stat
         return;
     }
     bool has_own_disk = !status->writable && add_refusal(survey, status);
-    check_keys(survey);
     for (const struct backend_member *member = status->members;
          member < status->members + status->member_count; member++) {
         check_member(survey, status, member);

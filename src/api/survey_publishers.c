@@ -1,6 +1,6 @@
 /* The troubles of publishers, from their diagnoses. A reader sorts all busy publishers by what the
  * store says. The loop then diagnoses only the oldest of each kind again, with what delivery knows;
- * the others stay counted as they are. */
+ * the others are only counted. */
 #include "survey.h"
 
 #include "http/rules/diagnosis.h"
@@ -44,14 +44,27 @@ static enum trouble_kind kind_of(const struct publisher_view *view,
     return diagnosis->done_ms != 0 ? TROUBLE_CATCHING_UP : TROUBLE_LATE;
 }
 
-static uint32_t kept_of(const struct suspects *suspects)
+/* The store cannot tell a late publisher from one that catches up, or whose receiver is absent. */
+static uint32_t kept_max(enum trouble_kind kind)
 {
-    return suspects->count < BOUND_TROUBLES ? (uint32_t)suspects->count : BOUND_TROUBLES;
+    return kind == TROUBLE_LATE ? BOUND_LIST_LIMIT : BOUND_TROUBLES;
+}
+
+static void count_held(struct survey *survey, const struct publisher_view *view)
+{
+    uint64_t *held = table_get(&survey->held, view->publisher.topic_id);
+    if (held == NULL) {
+        held = arena_take(survey->list->arena, sizeof *held);
+        *held = 0;
+        table_set(&survey->held, view->publisher.topic_id, held);
+    }
+    *held += view->counts.backlog + view->counts.dead + view->counts.ambiguous;
 }
 
 static void sort_in(void *context, const struct publisher_view *view)
 {
     struct survey *survey = context;
+    count_held(survey, view);
     const struct diagnosis diagnosis =
         examine(view, &(struct publisher_activity){.known = false}, survey->now_ms);
     enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
@@ -61,12 +74,16 @@ static void sort_in(void *context, const struct publisher_view *view)
     uint64_t oldest_ms = view->counts.oldest_undelivered_ms;
     struct publisher_cursor place = {.rank = oldest_ms != 0 ? oldest_ms : UINT64_MAX,
                                      .id = view->publisher.id};
-    uint32_t at = kept_of(suspects);
+    uint32_t most = kept_max(kind);
+    if (suspects->oldest == NULL)
+        suspects->oldest = arena_take(survey->list->arena, most * sizeof *suspects->oldest);
+    uint32_t at = suspects->kept;
     for (; at > 0 && suspects->oldest[at - 1].rank > place.rank; at--)
-        if (at < BOUND_TROUBLES)
+        if (at < most)
             suspects->oldest[at] = suspects->oldest[at - 1];
-    if (at < BOUND_TROUBLES)
+    if (at < most)
         suspects->oldest[at] = place;
+    suspects->kept += suspects->kept < most;
     suspects->count++;
 }
 
@@ -74,9 +91,9 @@ static int read_views(struct survey *survey, struct view *view, struct suspects 
                       struct error *error)
 {
     struct arena *arena = survey->list->arena;
-    struct publisher_view *views = arena_take(arena, kept_of(suspects) * sizeof *views + 1);
+    struct publisher_view *views = arena_take(arena, suspects->kept * sizeof *views + 1);
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < kept_of(suspects); i++)
+    for (uint32_t i = 0; rc == 0 && i < suspects->kept; i++)
         rc = query_publisher(view, suspects->oldest[i].id, arena, &views[i], error);
     if (rc == 0)
         suspects->views = views;
@@ -93,40 +110,65 @@ int survey_read_publishers(struct survey *survey, struct view *view, struct erro
     return rc;
 }
 
-static void add(struct survey *survey, const struct publisher_view *view, bool live,
-                bool has_leader)
+static void add(struct trouble_list *list, enum trouble_kind kind,
+                const struct publisher_view *view, const struct diagnosis *diagnosis)
 {
-    struct trouble_list *list = survey->list;
-    const struct publisher_activity activity =
-        live ? service_activity(survey->service, view->publisher.id)
-             : (struct publisher_activity){.known = false};
-    const struct diagnosis diagnosis = examine(view, &activity, survey->now_ms);
-    enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
-    struct trouble_entry *entry;
-    /* Messages without another cause wait for a leader, which is a trouble of its own. */
-    if (kind == no_trouble || (diagnosis.cause == CAUSE_QUEUED && !has_leader) ||
-        (entry = troubles_add(list, kind)) == NULL)
+    struct trouble_entry *entry = kind != no_trouble ? troubles_add(list, kind) : NULL;
+    if (entry == NULL)
         return;
-    bool waits = diagnosis_holds(&diagnosis) && view->counts.backlog > 0;
+    bool waits = diagnosis_holds(diagnosis) && view->counts.backlog > 0;
     *entry = (struct trouble_entry){
         .topic = view->publisher.topic,
         .publisher_id = view->publisher.id,
         .since_ms = waits ? view->counts.oldest_undelivered_ms : 0,
         .text = troubles_print(list, "%s%s%s",
                                waits ? troubles_waiting(list, view->counts.backlog) : "",
-                               waits ? " " : "", diagnosis.text),
-        .detail = diagnosis.detail,
-        .advice = diagnosis.advice,
-        .command = troubles_print(list, "%s", diagnosis.command)};
+                               waits ? " " : "", diagnosis->text),
+        .detail = diagnosis->detail,
+        .advice = diagnosis->advice,
+        .command = troubles_print(list, "%s", diagnosis->command)};
+}
+
+/* A backlog that shrinks is only a note, so it must not hide ambiguous or dead messages. */
+static void add_given_up(struct survey *survey, struct publisher_view idle)
+{
+    idle.counts.backlog = 0;
+    const struct diagnosis diagnosis =
+        examine(&idle, &(struct publisher_activity){.known = false}, survey->now_ms);
+    add(survey->list, kind_of(&idle, &diagnosis, survey->now_ms), &idle, &diagnosis);
+}
+
+/* Adds the publisher's trouble, and returns its kind. */
+static enum trouble_kind judge(struct survey *survey, const struct publisher_view *view, bool live,
+                               bool has_leader)
+{
+    const struct publisher_activity activity =
+        live ? service_activity(survey->service, view->publisher.id)
+             : (struct publisher_activity){.known = false};
+    const struct diagnosis diagnosis = examine(view, &activity, survey->now_ms);
+    /* Messages without another cause wait for a leader, which is a trouble of its own. */
+    if (diagnosis.cause == CAUSE_QUEUED && !has_leader)
+        return no_trouble;
+    enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
+    add(survey->list, kind, view, &diagnosis);
+    if (kind == TROUBLE_CATCHING_UP)
+        add_given_up(survey, *view);
+    return kind;
 }
 
 void survey_add_publishers(struct survey *survey, bool live, bool has_leader)
 {
-    for (unsigned kind = 0; kind <= no_trouble; kind++) {
+    for (enum trouble_kind kind = 0; kind <= no_trouble; kind++) {
         const struct suspects *suspects = &survey->suspects[kind];
-        for (uint32_t i = 0; suspects->views != NULL && i < kept_of(suspects); i++)
-            add(survey, &suspects->views[i], live, has_leader);
-        if (kind != no_trouble && (has_leader || kind != TROUBLE_LATE))
-            survey->list->kinds[kind].count += suspects->count - kept_of(suspects);
+        /* The others keep their kind if one has confirmed it, or else go with the last one. So each
+         * kind that is counted is also described. */
+        enum trouble_kind others = no_trouble;
+        for (uint32_t i = 0; suspects->views != NULL && i < suspects->kept; i++) {
+            enum trouble_kind found = judge(survey, &suspects->views[i], live, has_leader);
+            if (others != kind)
+                others = found;
+        }
+        if (others != no_trouble && (has_leader || kind != TROUBLE_LATE))
+            survey->list->kinds[others].count += suspects->count - suspects->kept;
     }
 }

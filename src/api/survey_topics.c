@@ -91,12 +91,21 @@ static int explain(struct trouble_list *list, struct view *view, const struct to
     return rc;
 }
 
+/* A busy topic that may forget settled messages passes the mark all the time, and then makes room.
+ * Returns whether most of its messages are settled. */
+static bool makes_room(const struct survey *survey, const struct topic *topic)
+{
+    const uint64_t *held = table_get(&survey->held, topic->id);
+    return topic->options.when_full != WHEN_FULL_REFUSE && topic->publishers > 0 &&
+           topic->scheduled + (held != NULL ? *held : 0) < (topic->messages - topic->gone) / 2;
+}
+
 static int check_limit(struct survey *survey, struct view *view, const struct topic *topic,
                        uint64_t refused_ms, struct error *error)
 {
     bool is_near = topic_is_nearly_full(topic->bytes, topic->options.max_backlog_bytes);
     bool refuses = refused_ms != 0 && (is_near || survey->now_ms < refused_ms + REFUSAL_KEPT_MS);
-    if (!refuses && !is_near)
+    if (!refuses && (!is_near || makes_room(survey, topic)))
         return 0;
     struct trouble_entry *entry =
         add(survey, refuses ? TROUBLE_TOPIC_FULL : TROUBLE_TOPIC_NEARLY_FULL, topic);

@@ -403,6 +403,16 @@ def test_pull_is_refused_beside_a_released_member(old_cluster):
 
 
 @needs_released
+@pytest.mark.parametrize("old_cluster", ["0.4.0"], indirect=True)
+def test_troubles_are_listed_while_a_released_member_leads(old_cluster):
+    new, old, next_one = old_cluster.nodes
+    restart_with(old_cluster, new, BINARY)
+    old_cluster.make_leader(old)
+    assert next_one.stop() == 0
+    wait_until(lambda: "member_down" in new.get("/api/troubles").body.decode(), "it is listed")
+
+
+@needs_released
 def test_a_volume_lost_during_the_upgrade(old_cluster):
     """Members cannot change while one runs the released program: the emptied one says
     so, and is rebuilt once all are upgraded."""

@@ -39,6 +39,10 @@ def subjects(troubles):
     return {(each["kind"], each["subject"]) for each in troubles["data"]}
 
 
+def counts(node):
+    return {each["kind"]: each["count"] for each in listed(node)["counts"]}
+
+
 def expect(node, *wanted, leader=None, query=""):
     """Waits until all three have exactly these kinds and subjects. Returns the texts by kind."""
 
@@ -115,6 +119,10 @@ def test_topics(new_node):
     discard(node, paused, state="pending")
     notes = [("no_publisher", "topic full"), ("no_publisher", "topic near")]
     expect(node, ("keys_full", "cluster"), *notes)
+    guard(node)
+    later["topic"] = "drops"
+    assert node.post("/api/messages", later, {"idempotency-key": "c"}).status == 429
+    assert ("keys_full", "cluster") in subjects(listed(limited(node, "drops", "operate")))
 
 
 def test_publishers(node, new_receiver):
@@ -147,6 +155,35 @@ def test_publishers(node, new_receiver):
         node.post(f"/api/messages/{message}/discard", {"publisher": publisher})
     expect(node, ("dead_letters_expired", "topic orders"))
     assert value(scrape(node), "postoffice_dead_letters_expired_total") == 1
+
+
+def test_a_topic_that_makes_room_by_itself_is_no_trouble(node, receiver):
+    wait_level(node)
+    node.topic(max_backlog_bytes=LIMIT, when_full="forget_settled")
+    publisher = node.publisher(receiver.url)["id"]
+    for number in range(80):
+        send(node, number, "orders")
+        assert ("topic_nearly_full", "topic orders") not in subjects(listed(node))
+        node.wait_backlog(publisher)
+    node.post(f"/api/publishers/{publisher}/pause")
+    node.publish("x" * (LIMIT * 19 // 20))
+    paused = ("publisher_paused", "publisher 1 of orders")
+    expect(node, ("topic_nearly_full", "topic orders"), paused)
+
+
+def test_what_only_the_leader_knows_is_counted_and_hides_nothing(node, new_receiver):
+    wait_level(node)
+    for topic in ("pulled", "orders"):
+        node.topic(topic)
+    for number in range(25):
+        node.publisher(f"pull://nobody/{number}", "pulled")
+    node.publish(1, "pulled")
+    first = node.publish(0)["id"]
+    node.publish_many(range(1000))
+    receiver = new_receiver(lambda got: (fail(422) if got.message_id == first else ok)(got))
+    node.publisher(receiver.url, rate_limit_per_second=5, max_attempts=1)
+    wanted = {"publisher_stuck": 25, "dead_letters": 1, "catching_up": 1}
+    wait_until(lambda: counts(node) == wanted, wanted)
 
 
 def test_the_list_is_bounded_and_limited(node):
