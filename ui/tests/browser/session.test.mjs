@@ -77,9 +77,8 @@ test('the first token is shown even if it can’t sign in', async (t) => {
     await page.route('**/api/session', (route) => route.abort())
     await press(page, 'New token…')
     await page.getByLabel('Name').fill('root')
-    const refused = page.waitForResponse(
-        (answer) => answer.status() === 401 && answer.url().includes('/api/tokens?'),
-    )
+    // Of any request: after the first 401 the page asks no more.
+    const refused = page.waitForResponse((answer) => answer.status() === 401)
     await press(page, 'Create token')
     await refused
     await settled(page)
