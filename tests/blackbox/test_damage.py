@@ -21,12 +21,22 @@ PAYLOADS = {"small": NEEDLE, "large": "0" * 6000 + NEEDLE + "0" * 6000}
 each_payload = pytest.mark.parametrize("payload", PAYLOADS.values(), ids=PAYLOADS)
 
 
+def wait_committed(node):
+    """A follower would pass any read but a local one to the leader."""
+    applied = metric(node, "postoffice_raft_applied_index")
+
+    def committed():
+        return int(node.get("/api/topics?consistency=local").headers["postoffice-applied-index"])
+
+    wait_until(lambda: committed() >= applied, "the store has all that was applied")
+
+
 def flip(node, found, offset, bits=1):
     """Changes the byte at an offset from these bytes in the store of a running node,
     after the day's scrub. Old pages may hold them, too."""
     path = node.directory / "store" / "data.mdb"
     wait_until(lambda: scrubbed(node), "the scrubber has passed")
-    node.get("/api/messages?limit=1")  # A read ends the transaction, which may hold a sound copy.
+    wait_committed(node)  # The open transaction may hold a sound copy.
     wait_until(lambda: found in path.read_bytes(), "it is in the store")
     with path.open("r+b") as file:
         content = file.read()
