@@ -1,5 +1,10 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
+# Each change also runs these under the sanitizer, since they handle untrusted bytes. The others
+# do so nightly: the simulation takes their code there for less.
+set(sanitized_folders base model wire http targets)
+add_custom_target(sanitized_tests)
+
 # Every tests/unit/FOLDER/test_NAME.c is one program, linked with what it
 # tests, and so are those of its sub-folders. Other sources of that folder are a
 # library of its tests.
@@ -15,12 +20,18 @@ function(unit_tests folder)
         target_link_libraries(${folder}_tests PUBLIC ${linked})
         set(linked ${folder}_tests)
     endif()
+    # They take longer to optimize than to run.
+    set_source_files_properties(${tests} PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O0>)
     foreach(source ${tests})
         get_filename_component(name ${source} NAME_WE)
         add_executable(${folder}_${name} ${source})
         target_link_libraries(${folder}_${name} PRIVATE ${linked})
         add_test(NAME ${folder}/${name} COMMAND ${folder}_${name})
         set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 900)
+        if(folder IN_LIST sanitized_folders)
+            set_tests_properties(${folder}/${name} PROPERTIES LABELS sanitize)
+            add_dependencies(sanitized_tests ${folder}_${name})
+        endif()
     endforeach()
 endfunction()
 
@@ -78,10 +89,10 @@ unit_tests(cli cli)
 target_compile_definitions(cli_test_options PRIVATE
     POSTOFFICE_FORM="${CMAKE_SOURCE_DIR}/ui/src/pages/options.ts")
 
-# These take most of the time under a sanitizer, so there they run only nightly.
+# These compute longest, so they start early.
 set_tests_properties(offline/test_breaks storage/test_repair storage/test_model storage/test_search
     storage/test_copy storage/test_volume raft/test_log leader/test_retention
-    replication/test_watermarks PROPERTIES LABELS heavy COST 50)
+    replication/test_watermarks delivery/test_pace delivery/test_laws PROPERTIES COST 50)
 
 # The simulated world (tests/sim): the real cores on a simulated clock, network
 # and disk. leader/maintenance_steps and state/proposer are linked against the
@@ -202,7 +213,8 @@ sim_mutant(damaged-stays 200 --script damaged_leader)
 sim_mutant(stale-read 200 --script stale_read)
 sim_mutant(lagging-counts 200 --script lagging_voter)
 # These test the tests, and search for long, so they run only nightly.
-foreach(mutant old-answers deletion-unheard purge-unbounded b3-settle b14)
+foreach(mutant old-answers old-requests deletion-unheard purge-unbounded b3-settle b14
+        leave-unasked same-life)
     set_property(TEST sim/without/${mutant} APPEND PROPERTY LABELS heavy)
 endforeach()
 set_property(TEST storage/test_twists APPEND PROPERTY LABELS heavy)

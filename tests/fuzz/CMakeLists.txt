@@ -16,7 +16,7 @@ foreach(source ${fuzz_sources})
         target_sources(${name} PRIVATE replay.c)
         add_test(NAME fuzz/${seeds}
             COMMAND ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${seeds})
-        set_tests_properties(fuzz/${seeds} PROPERTIES TIMEOUT 300)
+        set_tests_properties(fuzz/${seeds} PROPERTIES TIMEOUT 300 LABELS sanitize)
     endif()
 endforeach()
 
