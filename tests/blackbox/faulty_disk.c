@@ -2,8 +2,8 @@
  *
  * In the directory that FAULTY_DISK names a file `stall`, `slow` or `fail` holds a part of a path,
  * such as "/data/log/": as long as it is there, writes and syncs of files with such a path wait,
- * take 50 ms more, or fail with EIO. Nothing else is changed: what the program does about it is its
- * own. */
+ * take 50 ms more, or fail with EIO. One that waits makes the file `stalled` there. Nothing else is
+ * changed: what the program does about it is its own. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -41,9 +41,18 @@ static bool is_struck(int file, const char *name)
     return strstr(path, target) != NULL;
 }
 
+static void tell_stalled(void)
+{
+    char path[512];
+    snprintf(path, sizeof path, "%s/stalled", getenv("FAULTY_DISK"));
+    close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+}
+
 /* False: it is to fail. */
 static bool reaches_disk(int file)
 {
+    if (is_struck(file, "stall"))
+        tell_stalled();
     while (is_struck(file, "stall"))
         usleep(5000);
     if (is_struck(file, "slow"))

@@ -54,6 +54,7 @@ class FaultyNode(Node):
     def strike(self, fault, target):
         """`stall`, `slow` or `fail`, for files with this in their path."""
         self.struck_at = len(self.log())
+        (self.place / "stalled").unlink(missing_ok=True)
         made = self.place / "made"
         made.write_text(target)
         made.rename(self.place / fault)
@@ -61,6 +62,9 @@ class FaultyNode(Node):
     def has_said(self, pattern):
         """Since the last strike."""
         return re.search(pattern, self.log()[self.struck_at :])
+
+    def wait_stalled(self):
+        wait_until((self.place / "stalled").exists, "a write waits for the disk")
 
     def repair(self):
         for fault in ("stall", "slow", "fail"):
@@ -238,7 +242,8 @@ def test_new_leader_first_applies_what_was_acknowledged(cluster, name):
     for node in others:
         node.strike("stall", "/data/store/")
     leader.topic(f"{name}-before")
-    time.sleep(0.3)  # Now their stores hang in a commit.
+    for node in others:
+        node.wait_stalled()
     leader.topic(name)
     leader.kill()
     new = wait_until(
