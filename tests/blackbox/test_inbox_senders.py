@@ -91,6 +91,7 @@ def test_a_webhook_with_an_id_goes_to_the_next_leader(new_cluster, has_successor
     leader = cluster.wait_leader()
     node, other = cluster.others(leader)
     assert post(node, "in", identity="0").status == 200
+    term = cluster.told_by(leader)["term"]
     leader.process.send_signal(signal.SIGSTOP)
     with ThreadPoolExecutor() as pool:
         sent = [pool.submit(post, node, "in", identity=each) for each in ("1", "")]
@@ -98,7 +99,12 @@ def test_a_webhook_with_an_id_goes_to_the_next_leader(new_cluster, has_successor
             time.sleep(0.05)
         for each in [leader] if has_successor else [other, leader]:
             each.kill()
-    assert [each.result().status for each in sent] == [200 if has_successor else 504, 504]
+    with_id, without_id = (each.result().status for each in sent)
+    if has_successor and with_id == 504:
+        # A request waits for three election timeouts, and two elections can take four.
+        assert cluster.told_by(cluster.wait_leader())["term"] > term + 1, "no vote was split"
+        with_id = post(node, "in", identity="1").status
+    assert (with_id, without_id) == (200 if has_successor else 504, 504)
     assert not has_successor or count(node, "in") == 2
 
 
