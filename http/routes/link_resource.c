@@ -204,11 +204,13 @@ static uint32_t select_links(struct request *request, bool troubled, uint64_t no
     struct slice topic = {0};
     uint32_t kept = 0;
     (void)query_string_get(&request->query, "topic", &topic);
-    for (const struct link_view *link = links; link < links + count; link++)
+    for (uint32_t i = 0; i < count; i++) {
+        const struct link_view *link = &links[i];
         if ((topic.length == 0 || slice_equal(topic, link->topic)) &&
             (!troubled || link_is_silent(link, now_ms) || link_has_loss(link, now_ms)) &&
             identity_has_topic(request, link->topic))
             links[kept++] = *link;
+    }
     if (kept > 1)
         qsort(links, kept, sizeof *links, compare_links);
     return kept;

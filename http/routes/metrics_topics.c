@@ -34,10 +34,11 @@ static void write_sites(struct encoder *out, bool of_silence, const struct link_
                         uint32_t count, uint64_t now_ms)
 {
     uint64_t most = 0;
-    for (const struct link_view *link = links; link < links + count; link++) {
+    for (uint32_t i = 0; i < count; i++) {
+        const struct link_view *link = &links[i];
         uint64_t value = of_silence ? link_is_silent(link, now_ms) : link->mark->contact_ms / 1000;
         most = value > most ? value : most;
-        if (link + 1 < links + count && link[1].site_hash == link->site_hash &&
+        if (i + 1 < count && link[1].site_hash == link->site_hash &&
             link[1].mark->key.topic_id == link->mark->key.topic_id)
             continue;
         encoder_print(out, "postoffice_link_%s{topic=\"%.*s\",site=\"%.*s\"} %" PRIu64 "\n",

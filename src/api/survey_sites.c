@@ -22,13 +22,15 @@ static void judge_links(struct service *service, uint64_t now_ms)
     arena_close(&kept->arena);
     *kept = (struct troubled_links){.until_ms = clock_ms() + count / LINKS_PER_MS};
     kept->all = arena_take(&kept->arena, count * sizeof *kept->all + 1);
-    for (const struct link_view *link = links; link < links + count; link++)
+    for (uint32_t i = 0; i < count; i++) {
+        const struct link_view *link = &links[i];
         if (link_is_silent(link, now_ms) || link_has_loss(link, now_ms))
             kept->all[kept->count++] = (struct troubled_link){
                 .topic_id = link->mark->key.topic_id,
                 .site = arena_copy(&kept->arena, link->mark->site),
                 .silent_since_ms = link_is_silent(link, now_ms) ? link->mark->contact_ms : 0,
                 .loss_ms = link_has_loss(link, now_ms) ? link->mark->lacked_ms : 0};
+    }
     arena_close(&scratch);
 }
 
@@ -37,7 +39,8 @@ static void add_sites(struct survey *survey, enum trouble_kind kind, struct trou
 {
     const struct troubled_links *kept = &survey->service->troubled_links;
     const struct troubled_link *last = NULL;
-    for (const struct troubled_link *link = kept->all; link < kept->all + kept->count; link++) {
+    for (uint32_t i = 0; i < kept->count; i++) {
+        const struct troubled_link *link = &kept->all[i];
         const struct topic *topic = catalog_topic(survey->service->parts.catalog, link->topic_id);
         words.since_ms = kind == TROUBLE_SITE_SILENT ? link->silent_since_ms : link->loss_ms;
         if (words.since_ms == 0 || topic == NULL ||

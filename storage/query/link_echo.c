@@ -60,7 +60,8 @@ int query_link_echoes(struct view *view, uint32_t topic_id, uint64_t place, stru
         rc = record_get_id_spaces(&view->transaction, &search.global, &search.spaces, error);
     if (rc == 0)
         rc = body_reader_open(&view->transaction, &search.reader, error);
-    for (struct link_line *line = lines; rc == 0 && line < lines + count; line++) {
+    for (uint32_t i = 0; rc == 0 && i < count; i++) {
+        struct link_line *line = &lines[i];
         struct slice via = line->provenance.via;
         uint32_t lower_id;
         bool was = false;
