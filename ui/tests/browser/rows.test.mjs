@@ -166,6 +166,8 @@ const subjects = {
         most: 10,
         nodes: 2,
         inTurn: true,
+        // The page may ask before the new leader takes messages.
+        expected: [/status of 503 .*\/readyz\/write/],
         // A busy machine has elections of its own.
         count: async ({ cluster }) => (await cluster.api('GET', '/api/history?type=leader')).data.length,
         add: async (at) => {
@@ -228,7 +230,7 @@ for (const [name, subject] of Object.entries(subjects)) {
             return started
         }
         const at = { ...(await start(subject.nodes ?? 1)), start }
-        at.page = await open(t, at.cluster.nodes[0].url, 'about:blank')
+        at.page = await open(t, at.cluster.nodes[0].url, 'about:blank', { expected: subject.expected })
         await subject.begin?.(at)
         let things = 0
         for (const wanted of new Set([0, several, subject.most])) {
