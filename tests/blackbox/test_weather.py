@@ -361,10 +361,13 @@ def check_order(world, publisher):
     last = {}
     for arrival in world.inbox.of(publisher.name) if ordering else ():
         lane = arrival.key if ordering == "key" else None
-        assert arrival.number >= last.get(lane, 0), (
-            f"after message {last[lane]}: {world.tell(publisher, arrival.number)}"
+        before = last.get(lane, arrival)
+        # A batch in doubt is repeated whole, so a request may begin inside the previous one.
+        is_repeated = arrival.number in before.batch and arrival.number == arrival.batch[0]
+        assert arrival.number >= before.number or is_repeated, (
+            f"after message {before.number}: {world.tell(publisher, arrival.number)}"
         )
-        last[lane] = arrival.number
+        last[lane] = arrival
 
 
 def check_arrivals(world):

@@ -39,6 +39,7 @@ class Arrival:
     key: str
     marked: bool
     identity: str  # The message's public id.
+    batch: tuple  # The numbers in its request, if that went to Pub/Sub.
     at: float = field(default_factory=time.monotonic)
 
 
@@ -51,10 +52,10 @@ class Inbox:
     def of(self, name):
         return self.arrivals.setdefault(name, [])
 
-    def take(self, path, body, marked, identity):
+    def take(self, path, body, marked, identity, batch=()):
         payload = json.loads(body)
         name = path.removesuffix(":publish").rpartition("/")[2]
-        self.of(name).append(Arrival(payload["n"], payload["key"], marked, identity))
+        self.of(name).append(Arrival(payload["n"], payload["key"], marked, identity, batch))
 
     def take_request(self, path, headers, body):
         self.take(path, body, headers.get(MARK) == "true", headers["webhook-id"])
@@ -94,10 +95,12 @@ class Inbox:
     def take_batch(self, request):
         if len(request.body) < int(request.headers["content-length"]):
             return Reply(400)
-        for message in json.loads(request.body)["messages"]:
+        messages = json.loads(request.body)["messages"]
+        bodies = [base64.b64decode(message["data"]) for message in messages]
+        batch = tuple(json.loads(body)["n"] for body in bodies)
+        for message, body in zip(messages, bodies):
             attributes = message["attributes"]
-            data = base64.b64decode(message["data"])
-            self.take(request.path, data, MARK in attributes, attributes["postoffice-id"])
+            self.take(request.path, body, MARK in attributes, attributes["postoffice-id"], batch)
         return None
 
 
