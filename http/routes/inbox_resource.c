@@ -94,11 +94,12 @@ void inbox_list_refusals(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     const struct topic *topic = backend->topic_find(backend->context, request->parameter);
-    struct problem problem = {0};
-    if (topic == NULL)
+    if (topic == NULL) {
+        struct problem problem = {0};
         problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);
-    if (request_failed(request, &problem))
+        request_fail(request, &problem);
         return;
+    }
     struct json_writer json = request_data_begin(request);
     inbox_refusals_write(&request->server->door.refusals, topic->id, &json);
     request_data_send(request, &json, 200);

@@ -32,15 +32,15 @@ void static_file_send(struct request *request, struct static_file *file, const c
 {
     char tag[2 + 2 + STATIC_TAG_SIZE];
     struct slice accepted;
-    bool gzip = file->gzip_start != NULL &&
-                request_find_header(request, "accept-encoding", &accepted) &&
+    bool has_gzip = file->gzip_start != NULL;
+    bool gzip = has_gzip && request_find_header(request, "accept-encoding", &accepted) &&
                 header_accepts_gzip(accepted);
     /* Only a weak tag may stand for both the plain and the compressed bytes. */
     snprintf(tag, sizeof tag, "W/\"%s\"", static_file_tag(file));
     request_header(request, "etag", arena_copy(&request->arena, slice_text(gzip ? tag : tag + 2)));
     request_header(request, "x-content-type-options", slice_text("nosniff"));
     request_header(request, "cache-control", slice_text(caching));
-    if (file->gzip_start != NULL)
+    if (has_gzip)
         request_header(request, "vary", slice_text("accept-encoding"));
     if (client_has(request, tag + 2)) {
         request_send(request, 304, NULL);

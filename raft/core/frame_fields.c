@@ -35,7 +35,7 @@ static void serialize_entry(struct serializer *s, struct entry *entry, struct de
     serialize_u64(s, &entry->checksum);
     serialize_u32(s, &length);
     serialize_enum(s, &entry->type, ENTRY_CHANGE);
-    if (s->in != NULL)
+    if (payloads != NULL)
         entry->payload = decoder_bytes(payloads, length);
 }
 

@@ -30,8 +30,7 @@ json_t *credential_read(const char *path)
     fclose(file);
     struct encoder decoded = {0};
     /* With room for all of it, no copy is left in memory that was freed. */
-    (void)encoder_extend(&decoded, 2 * length + 1);
-    decoded.length = 0;
+    encoder_grow(&decoded, 2 * length + 1);
     whole = whole && text_decode(slice_of(text, length), &decoded, NULL) == 0;
     json_t *found = whole ? credential_of(encoder_slice(&decoded)) : NULL;
     explicit_bzero(text, sizeof text);

@@ -576,6 +576,7 @@ void pull_queue_free(struct pull_queue *queue)
         LIST_FOREACH_SAFE(receiver, &queue->by_name[i], link, next)
         {
             while (!TAILQ_EMPTY(&receiver->polls))
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the list has a new head. */
                 remove_poll(queue, receiver, TAILQ_FIRST(&receiver->polls));
             receiver_free(receiver);
         }

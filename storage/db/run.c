@@ -36,7 +36,7 @@ int message_run_decode(struct slice content, struct message_run *ret_run)
     struct message_run run = {.count = decoder_u32(&in)};
     if (in.failed || run.count == 0 || run.count > RUN_MESSAGES_MAX)
         return ERR_CORRUPT;
-    run.ends = decoder_bytes(&in, (size_t)run.count * MESSAGE_RUN_END_SIZE).data;
+    run.ends = decoder_take(&in, (size_t)run.count * MESSAGE_RUN_END_SIZE);
     run.records = decoder_bytes(&in, decoder_left(&in));
     if (in.failed)
         return ERR_CORRUPT;
@@ -122,8 +122,8 @@ int log_run_decode(uint64_t first_position, struct slice content, struct log_run
         return ERR_CORRUPT;
     if (run.form > FORM_PAIRS)
         return ERR_VERSION;
-    run.table = decoder_bytes(&in, run.count * log_item_size(run.form)).data;
-    if (!decoder_done(&in) || log_run_pair(&run, 0).position != first_position)
+    run.table = decoder_take(&in, run.count * log_item_size(run.form));
+    if (run.table == NULL || !decoder_done(&in) || log_run_pair(&run, 0).position != first_position)
         return ERR_CORRUPT;
     for (uint32_t i = 1; i < run.count; i++)
         if (log_run_pair(&run, i - 1).position >= log_run_pair(&run, i).position)

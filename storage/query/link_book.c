@@ -167,15 +167,17 @@ static const struct link_mark *find_abandoned(const struct link_book *book, uint
     return NULL;
 }
 
+static bool succeeds(const struct link_mark *next, const struct link_mark *mark)
+{
+    return next->key.topic_id == mark->key.topic_id && next->key.id_space == mark->key.id_space &&
+           next->site_topic_id == mark->site_topic_id && next->created_ms >= mark->contact_ms;
+}
+
 const struct link_mark *link_book_spare(const struct link_book *book, uint64_t now_ms)
 {
     for (size_t i = 0; i < book->count; i++) {
         const struct link_mark *mark = book->marks[i];
-        const struct link_mark *next = i + 1 < book->count ? book->marks[i + 1] : NULL;
-        bool was_made_again = next != NULL && next->key.topic_id == mark->key.topic_id &&
-                              next->key.id_space == mark->key.id_space &&
-                              next->site_topic_id == mark->site_topic_id &&
-                              next->created_ms >= mark->contact_ms;
+        bool was_made_again = i + 1 < book->count && succeeds(book->marks[i + 1], mark);
         if ((mark->replaced || was_made_again) &&
             link_silent_ms(mark->contact_ms, mark->beat_seconds, 0) < now_ms)
             return mark;

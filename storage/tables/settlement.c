@@ -124,8 +124,8 @@ int settlement_run_decode(struct slice key, struct slice content, struct settlem
     struct decoder in = decoder_of(content);
     struct settlement_run run = {.count = decoder_u16(&in)};
     run.publishers = decoder_u64(&in);
-    run.table = decoder_bytes(&in, (size_t)run.count * ITEM_SIZE).data;
-    if (!decoder_done(&in) || run.count == 0 || key.length != KEY_SIZE)
+    run.table = decoder_take(&in, (size_t)run.count * ITEM_SIZE);
+    if (run.table == NULL || !decoder_done(&in) || run.count == 0 || key.length != KEY_SIZE)
         return ERR_CORRUPT;
     run.first_ms = get_key_u64(key.data);
     *ret_run = run;

@@ -166,7 +166,7 @@ static void set_headers(struct forward_job *job)
 static void write_url(struct encoder *out, const char *url, struct slice path)
 {
     encoder_bytes(out, slice_text(url));
-    if (path.length == 1 || path.data[1] == '?' || out->data[out->length - 1] == '/')
+    if (path.length == 1 || path.data[1] == '?' || url[strlen(url) - 1] == '/')
         path = slice_after(path, 1);
     encoder_bytes(out, path);
 }

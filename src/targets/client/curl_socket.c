@@ -124,6 +124,7 @@ static void end_connecting(struct curl_transfer *transfer)
 {
     struct curl_socket *socket;
     while ((socket = LIST_FIRST(&transfer->connecting)) != NULL) {
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the list has a new head. */
         if (is_open(socket))
             set_user(socket, transfer);
         else
@@ -462,6 +463,7 @@ void curl_sockets_open(struct curl_loop *loop)
 void curl_sockets_close(struct curl_loop *loop)
 {
     while (!LIST_EMPTY(&loop->sockets))
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the list has a new head. */
         socket_unregister(LIST_FIRST(&loop->sockets));
     table_close(&loop->sockets_by_descriptor);
 }
