@@ -39,6 +39,9 @@ void process_hold_signals(void)
     struct sigaction action = {.sa_sigaction = pass_on, .sa_flags = SA_RESTART | SA_SIGINFO};
     for (int i = 0; i < PROCESS_SIGNALS; i++)
         sigaction(process_signals[i], &action, NULL);
+    /* The handler is for other threads. ThreadSanitizer gives it a copy of the mask, so this one
+     * would raise the signal for ever. */
+    thread_leave_signals();
 }
 
 void process_restart(void)

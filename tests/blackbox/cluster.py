@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import itertools
 import signal
+import subprocess
 import threading
 import time
 
@@ -131,7 +132,7 @@ class Cluster:
         for node in self.nodes:
             try:
                 node.close()
-            except AssertionError as error:
+            except (AssertionError, subprocess.TimeoutExpired) as error:
                 failure = failure or error
         if failure is not None:
             raise failure
