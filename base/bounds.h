@@ -294,6 +294,8 @@ enum {
      * connection, some after a minute, and then drop the answer that it waits for. */
     BOUND_TCP_SILENCE_SECONDS = 30,
     BOUND_DESCRIPTION = 1024,
+    /* Applying a longer one fails, so a higher bound needs a feature level. */
+    BOUND_PAUSE_REASON = 255,
     /* Terms of new messages that the index has not taken in yet: of half a second of hundreds of
      * thousands. */
     BOUND_TERM_FEED_BYTES = 4 * 1024 * 1024,

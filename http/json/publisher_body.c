@@ -77,7 +77,7 @@ void request_body_pause(struct slice body, struct arena *arena, struct problem *
     struct body_fields fields;
     *ret_reason = slice_of(NULL, 0);
     if (body_fields_scan_strict(&fields, body, known, arena, problem))
-        body_fields_text(&fields, "reason", BODY_OPTIONAL, BOUND_DESCRIPTION, ret_reason);
+        body_fields_text(&fields, "reason", BODY_OPTIONAL, BOUND_PAUSE_REASON, ret_reason);
 }
 
 void request_body_none(struct slice body, struct arena *arena, struct problem *problem)

@@ -4,8 +4,6 @@
 #include "storage/model/former_targets.h"
 #include "storage/tables/failure.h"
 
-enum { PAUSE_REASON_MAX = 255 };
-
 /* ---- Create ---- */
 
 /* Checks what the store itself relies on. The API checks the rest. */
@@ -172,7 +170,7 @@ int apply_publisher_pause(struct store *store, const struct command *command,
     if (rc != 0)
         return command_error(error, rc, "pause");
     struct publisher_state *publisher = machine_publisher(store, pause.publisher_id);
-    if (publisher == NULL || pause.reason.length > PAUSE_REASON_MAX) {
+    if (publisher == NULL || pause.reason.length > BOUND_PAUSE_REASON) {
         result->code = publisher == NULL ? ERR_NOT_FOUND : ERR_INVALID;
         return 0;
     }

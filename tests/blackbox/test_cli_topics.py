@@ -339,7 +339,8 @@ def shown(shared):
     publisher = shared.publisher(
         f"http://127.0.0.1:{free_port()}", topic=name, active=False, description=EVIL,
     )
-    shared.post(f"/api/publishers/{publisher['id']}/pause", {"reason": "\u4e16\u754c" * 60 + EVIL})
+    reason = {"reason": "\u4e16\u754c" * 36 + EVIL}
+    assert shared.post(f"/api/publishers/{publisher['id']}/pause", reason).status == 200
     return name, publisher["id"]
 
 

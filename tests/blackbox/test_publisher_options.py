@@ -253,6 +253,20 @@ def test_pause_tells_its_reason(shared, name):
     assert (resumed["state"], resumed["state_reason"]) == ("active", None)
 
 
+def test_a_reason_may_be_as_long_as_described(shared, name):
+    shared.topic(name)
+    path = f"/api/publishers/{create(shared, name).json()['data']['id']}/pause"
+    described = shared.get("/openapi.json").json()["paths"]["/api/publishers/{id}/pause"]["post"]
+    schema = described["requestBody"]["content"]["application/json"]["schema"]
+    longest = "x" * schema["properties"]["reason"]["maxLength"]
+    answer = shared.post(path, {"reason": longest})
+    assert answer.status == 200 and answer.json()["data"]["state_reason"] == longest
+    for reason in (longest + "x", longest[1:] + "\u00e9"):
+        problem = assert_problem(shared.post(path, {"reason": reason}), 400)
+        assert "reason" in problem["data"]["errors"]
+        assert f"up to {len(longest)} bytes" in problem["detail"]
+
+
 def test_empty_bodies_are_of_no_type(shared, name):
     """As `curl -d ''` sends them."""
     shared.topic(name)
