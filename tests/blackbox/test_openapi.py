@@ -12,7 +12,9 @@ import pytest
 
 import openapi
 from node import ROOT, free_port
+from puller import SECRET
 from receiver import fail_first
+from test_customers import new_token
 from test_feature_level import wait_level
 
 # What an example needs stands before it: the topic, its publishers, messages;
@@ -268,3 +270,15 @@ def test_docs_name_no_other_parameter():
         for word in re.findall(r"`([^`]*)`", row):
             name = word.lstrip("?").split("=")[0]
             assert name in known, f"docs/api.md has {word}, openapi.json has not"
+
+
+@pytest.mark.parametrize("body", [b"text", b"\xff"])
+def test_a_pulled_request_is_as_described(node, body):
+    wait_level(node)
+    node.topic(inbox="token")
+    node.token = new_token(node, "worker", "admin")
+    node.publisher("pull://worker/hook", body_format="original", secret=SECRET)
+    assert node.post("/in/orders", body, {"content-type": "text/x"}).status == 200
+    answer = node.post("/api/pull", {"wait_seconds": 50})
+    assert answer.json()["data"]
+    openapi.load()["pull"].check(answer)

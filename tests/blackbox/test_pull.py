@@ -8,7 +8,6 @@ import time
 
 import pytest
 
-import openapi
 from cluster import standing_still
 from node import run_program, wait_until
 from puller import SECRET, TARGET, cause, fetch, is_marked, message_id, metric, poll, result, settle
@@ -69,10 +68,6 @@ def test_a_poll_gets_what_a_target_gets(node, receiver):
                 headers[name] = request["headers"][name]
         assert headers.keys() - request["headers"].keys() == {"host", "accept", "content-length"}
         assert request["headers"].items() <= headers.items()
-    node.publish(1)
-    while not (answer := node.post("/api/pull")).json()["data"]:
-        pass
-    openapi.load()["pull"].check(answer)
 
 
 def test_statuses_mean_what_they_mean_for_any_target(orders):

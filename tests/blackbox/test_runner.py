@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import textwrap
 
 import pytest
@@ -206,3 +207,16 @@ def test_a_release_needs_every_slow_suite():
     suites = jobs("nightly")["test"]["strategy"]["matrix"]["suite"]
     assert suites == ["--nightly", "--threads", *slow]
     assert {"test", "nightly"} <= set(jobs("release")["publish"]["needs"])
+
+
+@pytest.mark.parametrize(("mark", "needed"), [("quick", set()), ("libraries", {"h2"})])
+def test_a_cross_section_imports_no_package_of_the_other_suites(mark, needed):
+    installed = re.search(r"python3-\{(.*?)\}", (ROOT / "scripts/setup").read_text())[1]
+    missing = {*installed.split(","), "psycopg"} - needed
+    program = f"import sys, pytest; sys.modules.update(dict.fromkeys({missing})); exit(pytest.main())"
+    done = subprocess.run(
+        [sys.executable, "-c", program, "--co", "-q", "-p", "no:cacheprovider", "-m", mark],
+        cwd=ROOT / "tests/blackbox", env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+        capture_output=True, text=True, check=False,
+    )  # fmt: skip
+    assert done.returncode == 0, done.stdout[-2000:] + done.stderr
