@@ -48,7 +48,7 @@ class Buildah:
     def __call__(self, *arguments):
         done = subprocess.run(
             [*self._begin, *map(str, arguments)],
-            capture_output=True, text=True, check=False, timeout=7200,
+            capture_output=True, text=True, check=False, timeout=4 * 3600,
         )  # fmt: skip
         assert done.returncode == 0, (done.stdout + done.stderr)[-4000:]
         return done.stdout.strip()
@@ -97,6 +97,8 @@ def image(architecture, tmp_path_factory):
     run("tar", "-C", str(folder / "base"), "-cf", str(folder / "base.tar"), ".")
     base = buildah("from", f"--arch={architecture}", "scratch")
     buildah("add", base, folder / "base.tar", "/")
+    # qemu's own processor authenticates pointers, which slows the compiler down.
+    buildah("config", "--env=QEMU_CPU=cortex-a72", base)
     buildah("commit", base, BASE)
     source = folder / "source"
     run("git", "clone", "--quiet", str(ROOT), str(source))
