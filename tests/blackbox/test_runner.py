@@ -213,7 +213,8 @@ def test_a_release_needs_every_slow_suite():
 def test_a_cross_section_imports_no_package_of_the_other_suites(mark, needed):
     installed = re.search(r"python3-\{(.*?)\}", (ROOT / "scripts/setup").read_text())[1]
     missing = {*installed.split(","), "psycopg"} - needed
-    program = f"import sys, pytest; sys.modules.update(dict.fromkeys({missing})); exit(pytest.main())"
+    block = f"sys.modules.update(dict.fromkeys({missing}))"
+    program = f"import sys, pytest; {block}; sys.exit(pytest.main())"
     done = subprocess.run(
         [sys.executable, "-c", program, "--co", "-q", "-p", "no:cacheprovider", "-m", mark],
         cwd=ROOT / "tests/blackbox", env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
