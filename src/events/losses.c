@@ -41,8 +41,8 @@ static bool add(struct loss *loss, uint64_t count, uint64_t now_ms)
         *loss = (struct loss){.first_ms = now_ms};
     loss->count += count;
     loss->last_ms = now_ms;
-    /* The difference is also large after the clock was set back. */
-    if (now_ms - loss->logged_ms < LOG_EVERY_MS)
+    /* Times of commands step back a little by themselves, and far when the clock is set back. */
+    if (now_ms < loss->logged_ms + LOG_EVERY_MS && loss->logged_ms < now_ms + LOG_EVERY_MS)
         return false;
     loss->logged_ms = now_ms;
     return true;
