@@ -109,6 +109,18 @@ def test_results_fit_into_a_small_limit_for_bodies(new_node, receiver, new_forwa
     assert len(receiver.arrived()) == 4
 
 
+def test_a_small_result_does_not_keep_a_large_one_in_its_poll(new_node, receiver, new_forward):
+    node = new_node("--max-body-bytes=2048", "--max-message-bytes=1024")
+    wait_level(node)
+    node.topic()
+    publisher = node.publisher(TARGET, dead_statuses=[422])["id"]
+    ids = node.publish_many(range(16))
+    large = fail(422, body=b"x" * 4000)
+    receiver.behaviour = lambda each: (large if each.message_id in ids[7::8] else fail(422))(each)
+    new_forward([node], receiver.url)
+    wait_until(lambda: node.publisher_state(publisher)["dead"] == 16, "all have their results")
+
+
 def test_a_stop_finishes_what_it_has(orders, new_receiver, new_forward):
     stopped = threading.Event()
     receiver = new_receiver(lambda _: stopped.wait(60) and Reply())

@@ -242,7 +242,10 @@ static void shrink_results(struct forwarder *forwarder, const struct channel *ch
         first->response.length /= 4;
         first->headers.length = 0;
     } else {
-        forwarder->results_bytes_max = channel->body.length / 4;
+        /* The last result may pass the limit, so the body alone could give the same one again. */
+        if (channel->body.length < forwarder->results_bytes_max)
+            forwarder->results_bytes_max = channel->body.length;
+        forwarder->results_bytes_max /= 4;
     }
 }
 
