@@ -9,7 +9,7 @@ import pytest
 from cluster import PATIENT
 from marks import release_only
 from node import Node, wait_until
-from test_damage import NEEDLE, damage, rebuilt
+from test_damage import NEEDLE, damage, rebuilt, wait_committed
 from volume import MIB, Volume
 
 pytestmark = pytest.mark.on_disk
@@ -186,8 +186,10 @@ def test_a_damaged_member_stays_until_it_has_space_for_a_copy(volumes, new_clust
     for _ in range(8):
         leader.publish("0" * 1_000_000)
     cluster.wait_agreement()
-    damage(damaged)
+    wait_committed(damaged)
+    # The disk fills first: a sweep reads the oldest message every few seconds.
     ballast = Ballast(damaged).leave(6 * MIB)
+    damage(damaged)
     assert damaged.get(f"/api/messages/{identity}?consistency=local").status == 500
     wait_until(lambda: "stays a member" in damaged.log(), "it says why")
     assert not rebuilt(damaged)
