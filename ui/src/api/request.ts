@@ -1,7 +1,7 @@
 /* Requests to the node that serves the page. */
 import { signal } from '@preact/signals'
 import { learnTime, now } from '../state/clock.ts'
-import { lostSince, signedOut } from '../state/connection.ts'
+import { lostSince, sessionChecks, signedOut } from '../state/connection.ts'
 import { filtersAsText, writeJson } from '../words/json.ts'
 import { Problem, problemOf } from './problem.ts'
 import type { Page } from './schema.ts'
@@ -65,6 +65,7 @@ function unwrap(value: unknown): unknown {
  * @throws Problem */
 export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answer<T>> {
     const body = asked.json ?? (asked.body === undefined ? null : writeJson(asked.body))
+    const checks = sessionChecks.peek()
     let answer: Response
     let text: string
     try {
@@ -86,7 +87,10 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
     learnTime(answer.headers.get('date'))
     lostSince.value = undefined
     if (!answer.ok) {
-        if (answer.status === 401 && path !== 'api/session') signedOut.value = true
+        if (answer.status === 401 && path !== 'api/session') {
+            if (checks !== sessionChecks.peek()) return askWhole(path, asked)
+            signedOut.value = true
+        }
         throw problemOf(answer.status, text, answer.headers.get('x-request-id') ?? undefined)
     }
     const json = answer.headers.get('content-type')?.includes('json') === true

@@ -8,6 +8,9 @@ export const lostSince = signal<Date | undefined>()
 /** A request was answered with 401: sign in again. */
 export const signedOut = signal(false)
 
+/** How often the session was found good. A request from before the last time may have had an older cookie. */
+export const sessionChecks = signal(0)
+
 /** No node leads: answers come from what this node knows. */
 export const leaderless = signal(false)
 

@@ -4,7 +4,7 @@ import { asProblem, type Problem } from '../api/problem.ts'
 import { ask } from '../api/request.ts'
 import type { Session } from '../api/schema.ts'
 import { inCustomersWords } from '../words/portal.ts'
-import { signedOut } from './connection.ts'
+import { sessionChecks, signedOut } from './connection.ts'
 import { loadForAnother } from './unsaved.ts'
 
 export const session = signal<Session | undefined>()
@@ -92,7 +92,12 @@ export function followSession(): void {
 /** Asks who is signed in. */
 export async function readSession(): Promise<void> {
     try {
+        const checks = sessionChecks.peek()
         const read = await ask<Session>('api/session')
+        if (checks !== sessionChecks.peek()) {
+            await readSession()
+            return
+        }
         if (loadedFor !== null && read.needed && read.role !== null && read.name !== loadedFor) {
             loadForAnother()
             return
@@ -101,6 +106,7 @@ export async function readSession(): Promise<void> {
         signedOut.value = read.needed && read.role === null
         // Who was signed in finds the page as it was, with what was typed.
         if (signedOut.value && session.value !== undefined) return
+        if (!signedOut.value) sessionChecks.value++
         session.value = read
         loadedFor = read.needed ? (loadedFor ?? read.name) : null
     } catch (thrown) {
@@ -126,6 +132,7 @@ export async function signIn(token: string): Promise<void> {
         loadForAnother()
         return
     }
+    sessionChecks.value++
     session.value = read
     signedOut.value = linkHasEnded.value = false
 }

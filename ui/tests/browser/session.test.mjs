@@ -213,6 +213,44 @@ test('what was typed outlasts the session', async (t) => {
     await page.getByRole('heading', { name: 'outlasts' }).waitFor()
 })
 
+for (const [subject, address, provoke] of [
+    ['a list', '**/api/tokens?*', (page) => press(page, 'Tokens', 'link')],
+    [
+        'the session',
+        '**/api/session',
+        (page) => page.evaluate(() => document.dispatchEvent(new window.Event('visibilitychange'))),
+    ],
+]) {
+    test(`a late answer about ${subject} does not end a session that began after it was asked`, async (t) => {
+        const { tokens } = await world()
+        const page = await visit(t, 'topics', { expected: [/status of 401/] })
+        await settled(page)
+        let arrive, release
+        const arrived = new Promise((done) => (arrive = done))
+        const released = new Promise((done) => (release = done))
+        const holdBack = async (route) => {
+            // Node's fetch has no cookie.
+            const answer = await fetch(route.request().url())
+            arrive()
+            await released
+            await route.fulfill({ status: answer.status, json: await answer.json() })
+        }
+        await page.route(address, holdBack, { times: 1 })
+        await provoke(page)
+        await arrived
+        await page.context().clearCookies()
+        await page.evaluate(() => document.dispatchEvent(new window.Event('visibilitychange')))
+        const dialog = page.getByRole('dialog', { name: 'Sign in again' })
+        await dialog.getByLabel('Token').fill(tokens.admin)
+        await dialog.getByRole('button', { name: 'Sign in' }).click()
+        await dialog.waitFor({ state: 'detached' })
+        release()
+        await settled(page)
+        assert.equal(await dialog.count(), 0)
+        assert.ok((await page.locator('main tbody tr').count()) > 0)
+    })
+}
+
 test('what was typed outlasts the first token of somebody else', async (t) => {
     const { cluster } = await startCluster(1)
     const page = await open(t, cluster.nodes[0].url, 'topics/new', { expected: [/status of 401/] })
