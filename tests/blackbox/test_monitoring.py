@@ -53,7 +53,8 @@ def test_promtool_finds_nothing_amiss(node, receiver):
     good = node.publisher(receiver.url)["id"]
     bad = node.publisher(receiver.url + "/bad", max_attempts=1)["id"]
     node.publish_many(range(5))
-    node.wait_backlog(good)
+    for publisher in (good, bad):  # Two 503 in a row are an outage, which makes no dead letter.
+        node.wait_backlog(publisher)
     receiver.behaviour = fail(503)
     node.publish(1)
     node.wait_backlog(bad)
