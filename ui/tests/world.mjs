@@ -126,9 +126,16 @@ export async function open(t, node, address, { token, expected = [], scripts = [
         if (url.hostname !== '127.0.0.1') troubles.push(`asked ${request.url().slice(0, 200)}`)
         if (url.pathname !== '/api/events') asked.add(request)
     })
-    // What a page asked for before it was left has no end.
+    // What a page asked for before it was left has no end, and it may ask until the next replaces it.
+    let leaving = false
     page.on('response', (answer) => {
-        if (answer.request().isNavigationRequest()) asked.clear()
+        if (!answer.request().isNavigationRequest()) return
+        asked.clear() // A download replaces nothing.
+        leaving = true
+    })
+    page.on('framenavigated', () => {
+        if (leaving) asked.clear()
+        leaving = false
     })
     page.on('requestfinished', (request) => asked.delete(request))
     page.on('requestfailed', (request) => asked.delete(request))
