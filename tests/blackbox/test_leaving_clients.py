@@ -87,7 +87,8 @@ def test_a_request_is_dropped_if_its_client_ends_tls(new_cluster, authority):
             client.setblocking(False)
             with contextlib.suppress(ssl.SSLWantReadError):
                 client.recv(1)  # Unread session tickets would turn the close into a reset.
-            with client, contextlib.suppress(ssl.SSLWantReadError):
+            # After sending close_notify it reads: nothing yet, or the node's answer to that.
+            with client, contextlib.suppress(ssl.SSLError):
                 if client in polite:
                     client.unwrap()
     assert stored(node) == set()

@@ -7,6 +7,8 @@ import re
 
 import pytest
 
+from node import wait_until
+
 JSON_HEADERS = {"content-type": "application/json"}
 
 
@@ -251,7 +253,7 @@ def test_metrics_count(node, receiver):
     assert metric(node, "postoffice_messages_published_total") == before + 7
     receiver.wait_requests(7)
     node.wait_backlog(publisher["id"])
-    assert metric(node, "postoffice_backlog_messages") == 0
+    wait_until(lambda: metric(node, "postoffice_backlog_messages") == 0, "the total follows")
 
 
 def test_metrics_are_described(shared):

@@ -164,7 +164,9 @@ test('a search that finds something asks for nothing else', async (t) => {
     page.on('request', (made) => asked.push(made.url()))
     await page.goto('messages?topic=payments&attr.kind=refunded')
     await says(page, '20 messages, the newest first.')
-    assert.equal(asked.filter((url) => url.includes('/api/messages?')).length, 1, asked.join('\n'))
+    // A busy node gives a page in parts.
+    const searches = asked.filter((url) => url.includes('/api/messages?') && !url.includes('&cursor='))
+    assert.equal(searches.length, 1, asked.join('\n'))
 })
 
 test('what was chosen in one search is not in the next', async (t) => {

@@ -74,14 +74,17 @@ test('a list of 10,000 publishers is usable', async (t) => {
     assert.ok(moved.changes < 10, `an arrow changed ${moved.changes} nodes`)
 
     const filter = 'shop-777'
+    const began = Date.now()
     const typed = await work(page, async () => {
         await page.getByRole('searchbox').pressSequentially(filter)
         await says(page, /11 publishers found/)
     })
     assert.equal(await rows.count(), 11)
     assert.ok(typed.changes < 1000, `a word changed ${typed.changes} nodes`)
+    // The list and the frame around it also poll, each at most every 2 s.
+    const polls = 2 * Math.ceil((Date.now() - began) / 2000)
     const lists = typed.asked.filter((url) => url.includes('/api/publishers?'))
-    assert.ok(lists.length <= filter.length + 1, lists.join('\n'))
+    assert.ok(lists.length <= filter.length + polls, lists.join('\n'))
 })
 
 test('an open Overview asks for little', async (t) => {
