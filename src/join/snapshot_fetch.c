@@ -58,6 +58,8 @@ static int load(struct snapshot_fetch *fetch, struct error *error)
 {
     struct install_paths paths;
     struct copy_loader *loader = NULL;
+    /* Not earlier: asking has time limits, which it would miss on a busy machine. */
+    thread_give_way("snapshot fetch", THREAD_NICE);
     fetch->meter.began_ms = clock_ms();
     int rc = install_begin(fetch->dir, &paths, error);
     if (rc == 0)
@@ -139,7 +141,6 @@ static void *run(void *argument)
     struct snapshot_fetch *fetch = argument;
     struct error error = {.code = ERR_UNAVAILABLE, .text = "no other member is known"};
     char best[JOIN_TEXT_SIZE] = "";
-    thread_give_way("snapshot fetch", THREAD_NICE);
     if (fetch->join.url != NULL)
         (void)join_url_ask(&fetch->join, fetch->token, &fetch->members, &error);
     if (!ask_all(fetch, best, &error)) {
