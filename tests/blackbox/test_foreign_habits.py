@@ -1,7 +1,6 @@
 """What other people's servers and settings do in their own way is understood."""
 
 import base64
-import contextlib
 import json
 import os
 import socket
@@ -12,6 +11,7 @@ from urllib.parse import quote
 
 import pytest
 
+from busy import busy_processors
 from google import PubSub
 from node import wait_until
 from origin_host import OriginHost
@@ -112,19 +112,6 @@ def test_join_by_a_url_of_a_private_authority(new_node, authority):
         assert "hidden" not in shown.read()
 
 
-@contextlib.contextmanager
-def busy_processor():
-    """What starts meanwhile shares one processor with ten endless loops."""
-    before = os.sched_getaffinity(0)
-    with contextlib.ExitStack() as stack:
-        stack.callback(os.sched_setaffinity, 0, before)
-        os.sched_setaffinity(0, {min(before)})
-        for _ in range(10):
-            loop = stack.enter_context(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
-            stack.callback(loop.kill)
-        yield
-
-
 @pytest.mark.solo
 @pytest.mark.release_only("the sanitizers alone take the time to connect")
 def test_join_by_https_succeeds_on_a_busy_machine(new_node, authority):
@@ -132,7 +119,7 @@ def test_join_by_https_succeeds_on_a_busy_machine(new_node, authority):
     certificate, key = authority.issue("127.0.0.1")
     tls = ssl.create_default_context(cafile=authority.file)
     first = new_node(f"--tls-cert={certificate}", f"--tls-key={key}", tls=tls)
-    with busy_processor():
+    with busy_processors(1, loops=10):
         second = new_node("--node-id=2", f"--join={first.url}", f"--target-ca={authority.file}")
     assert len(second.get("/api/cluster").json()["data"]["members"]) == 2
 

@@ -4,13 +4,12 @@ import base64
 import hashlib
 import hmac
 import json
-import os
 import re
-import subprocess
 import threading
 
 import pytest
 
+from busy import busy_processors
 from node import wait_until
 from receiver import Reply, fail, ok
 from test_rules import assert_problem
@@ -420,14 +419,10 @@ def test_target_is_tried(node, receiver):
 @pytest.mark.solo
 def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiver):
     """Resuming ends the waits from before it. On busy processors their search comes late."""
-    processors = sorted(os.sched_getaffinity(0))[:2]
-    on_those = ["taskset", "--cpu-list", ",".join(map(str, processors))]
-    node = new_node(prefix=on_those)
     receiver = new_receiver(fail())
     waits = {"active": False, "seconds_retry": 600, "retry_max_seconds": 600}
-    spin = [*on_those, "nice", "-n", "10", "timeout", "20", "sh", "-c", "while :; do :; done"]
-    busy = [subprocess.Popen(spin) for _ in range(4)]
-    try:
+    with busy_processors(2, loops=4, nice=10):
+        node = new_node()
         for n in range(30):
             node.topic(f"t{n}")
             publisher = node.publisher(receiver.url, f"t{n}", **waits)["id"]
@@ -436,10 +431,6 @@ def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiv
             node.post(f"/api/publishers/{publisher}/resume")
             receiver.wait_messages([message])
             node.wait_state(message, "retrying")
-    finally:
-        for each in busy:
-            each.terminate()
-            each.wait()
     assert len(receiver.arrived()) == 30
 
 
