@@ -211,6 +211,10 @@ enum {
     BOUND_HTTP2_UNANSWERED = 2 * BOUND_HTTP2_STREAMS,
     /* Requests under way beyond one for each connection: HTTP/2 has many in one. */
     BOUND_HTTP2_REQUESTS = 4096,
+    /* Requests that wait for a follower to catch up before it refuses them. Anybody can send those,
+     * so they get a small part of what all requests may take. */
+    BOUND_CATCHING_UP = 1024,
+    BOUND_CATCHING_UP_BYTES = 64 * 1024 * 1024,
     BOUND_HTTP_THREADS = 16,
     /* Messages in one request that gives each an outcome of its own: the loop reads them in one go,
      * and each is a command. */

@@ -641,6 +641,9 @@ struct backend {
     /* Forwards an encoded request (http/server/forward.h), and sets `forwarded`. Errors: ERR_UNAVAILABLE
      * if it was certainly not carried out, ERR_UNKNOWN_OUTCOME. */
     void (*forward)(void *context, uint64_t ticket, struct slice request);
+    /* Returns whether this node has applied all that was acknowledged before this clock_us(). A
+     * follower asks the leader, and knows it at a later call. */
+    bool (*is_current)(void *context, uint64_t since_us);
 
     /* Sets the author of the next operation with a ticket. Its texts are borrowed until that
      * operation returns. Changes may return ERR_FORBIDDEN with a detail for a limited author. */

@@ -97,7 +97,8 @@ void inbox_list_refusals(struct request *request)
     if (topic == NULL) {
         struct problem problem = {0};
         problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);
-        request_fail(request, &problem);
+        if (!park_until_current(request))
+            request_fail(request, &problem);
         return;
     }
     struct json_writer json = request_data_begin(request);

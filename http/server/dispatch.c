@@ -59,6 +59,7 @@ static void call_handler(struct request *request)
 /* Keeps what the checks have allocated, because the handler may run several times. */
 void dispatch_admitted(struct request *request)
 {
+    request->is_admitted = true;
     request->kept = request->arena;
     request->arena = (struct arena){0};
     call_handler(request);

@@ -3,6 +3,7 @@
 #include "base/bounds.h"
 #include "base/slice_parse.h"
 #include "http/server/authorization.h"
+#include "http/server/park.h"
 #include "http/server/session_cookie.h"
 
 #include <xxhash.h>
@@ -66,6 +67,7 @@ bool identity_of_token(const struct request *request, struct slice token,
 static const char outside[] = "This token is limited to other topics.";
 static const char unknown_token[] =
     "This token is unknown: it was never created, has expired, or was revoked or rotated.";
+static const char ended_session[] = "The session has ended: sign in again.";
 
 /* A proxy may ask browsers for a password of its own, which they then add to every request. */
 static bool may_be_of_proxy(const struct request *request)
@@ -92,7 +94,7 @@ static const char *find_caller(const struct request *request, struct arena *aren
         return "This needs a token: the header Authorization with Bearer and the token, or Basic "
                "with the token as the password.";
     if (!backend->session_caller(backend->context, session, ret_caller))
-        return "The session has ended: sign in again.";
+        return ended_session;
     *ret_by_cookie = true;
     return NULL;
 }
@@ -122,8 +124,12 @@ static void refuse(struct request *request, int status, const char *code, const 
     request_refuse(request, status, code, detail);
 }
 
+/* The token may be newer than this node's state. A node that cannot find out still answers 401, so
+ * that people who look for the cause of an outage learn of a wrong token. */
 static bool refuse_unknown(struct request *request, const char *detail)
 {
+    if ((detail == unknown_token || detail == ended_session) && park_until_current(request))
+        return false;
     refuse(request, 401, "unauthorized", detail);
     return false;
 }
@@ -165,6 +171,10 @@ static bool recognize(struct request *request)
     const struct backend *backend = request_backend(request);
     if (backend->recognize == NULL || backend->recognize(backend->context, &request->caller))
         return true;
+    if (!request_is_current(request)) {
+        request_fail_result(request, &(struct backend_result){.code = ERR_UNAVAILABLE});
+        return false;
+    }
     return refuse_unknown(request, request->caller.kind == CALLER_ANONYMOUS
                                        ? "This needs a token: the cluster's leader requires one."
                                        : "This token has expired, or was revoked or rotated.");

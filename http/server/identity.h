@@ -22,7 +22,7 @@
 #include "http/server/request.h"
 
 /* Sets request->caller, unless another member has done so (forward.h). Returns false if the request
- * was refused with 401 or 403. */
+ * was refused, or waits for this node to catch up. */
 bool identity_admit(struct request *request);
 
 /* Does the same for an inbox, whose sender needs a token that may publish to the path's topic: this
@@ -36,7 +36,7 @@ bool identity_knows_sender(struct request *request, struct slice token);
 bool identity_find(struct request *request, struct backend_caller *ret_caller);
 bool identity_of_token(const struct request *request, struct slice token,
                        struct backend_caller *ret_caller);
-/* Answers 401 for an unknown token. */
+/* Answers 401 for an unknown token, or lets the request wait in the same way. */
 void identity_refuse_token(struct request *request);
 
 /* Returns whether the client's token still has the route's right. Long streams check this from time

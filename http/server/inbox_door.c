@@ -50,25 +50,22 @@ static void fail(struct request *request, int status, const char *code, const ch
 }
 
 /* Senders give up after 4xx, and a node that is behind may lack the inbox, its new secret or a new
- * token. */
-static bool is_current(const struct request *request)
+ * token. If this returns false, the request waits or has been answered. */
+static bool may_refuse(struct request *request)
 {
-    return request->forwarded || status_of(request).ready;
-}
-
-static void fail_as_behind(struct request *request)
-{
-    fail(request, 503, "unavailable",
-         "This node cannot admit the request, and may not have the newest state.");
+    if (request_is_current(request))
+        return true;
+    if (!park_until_current(request))
+        fail(request, 503, "unavailable",
+             "This node cannot admit the request, and may not have the newest state.");
+    return false;
 }
 
 static void fail_if_current(struct request *request, int status, const char *code,
                             const char *detail)
 {
-    if (is_current(request))
+    if (may_refuse(request))
         fail(request, status, code, detail);
-    else
-        fail_as_behind(request);
 }
 
 const struct topic *inbox_door_topic(struct request *request)
@@ -192,7 +189,8 @@ void inbox_door_note_answer(struct request *request, int status)
 bool inbox_door_answer_check(struct request *request)
 {
     const struct topic *topic = inbox_of_path(request);
-    return topic != NULL && inbox_answer_open_check(request, &topic->options.inbox);
+    return (topic != NULL && inbox_answer_open_check(request, &topic->options.inbox)) ||
+           (inbox_door_has_path(request) && park_until_current(request));
 }
 
 bool inbox_door_try_again(struct request *request)
@@ -210,10 +208,8 @@ bool inbox_door_try_again(struct request *request)
 static bool admit_token(struct request *request, const struct inbox_options *inbox)
 {
     struct slice token = inbox_token(request, inbox);
-    if (is_current(request) || identity_knows_sender(request, token))
-        return identity_admit_sender(request, token);
-    fail_as_behind(request);
-    return false;
+    bool is_known = request->forwarded || identity_knows_sender(request, token);
+    return (is_known || may_refuse(request)) && identity_admit_sender(request, token);
 }
 
 /* ---- Signatures ---- */

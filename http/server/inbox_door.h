@@ -40,7 +40,7 @@ void inbox_door_close(struct inbox_door *door);
 void inbox_door_enter(struct request *request);
 
 /* Returns the request's topic, which has an inbox, until the next turn of the loop. Returns NULL if
- * the request has been answered. */
+ * the request has been answered, or waits. */
 const struct topic *inbox_door_topic(struct request *request);
 
 /* Returns whether the path is below /in, where anybody may send anything. */
@@ -49,7 +49,7 @@ bool inbox_door_has_path(const struct request *request);
 void inbox_door_note_answer(struct request *request, int status);
 
 /* Takes a request with another method than POST. Returns whether it was a check of an inbox's URL,
- * and is answered. */
+ * and is answered, or waits because it may be one. */
 bool inbox_door_answer_check(struct request *request);
 /* Takes a request with an unknown outcome. Returns whether it waits for the next leader, as a webhook
  * with an id does: its sender may not repeat it, and the id keeps it from being stored twice. */

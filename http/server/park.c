@@ -38,11 +38,15 @@ void park_close(struct park *park)
 
 static void on_timer(uv_timer_t *timer);
 
-static void add(struct park *park, uint64_t ticket, uint64_t wait_ms)
+static void add(struct park *park, const struct request *request, uint64_t wait_ms)
 {
     uv_timer_t *timer = &park->timer;
+    if (request->is_catching_up) {
+        park->catching_up_count++;
+        park->catching_up_bytes += request->body.length;
+    }
     park->tickets = memory_grow(park->tickets, &park->capacity, park->count, sizeof *park->tickets);
-    park->tickets[park->count++] = ticket;
+    park->tickets[park->count++] = request->ticket;
     if (!uv_is_active((uv_handle_t *)timer) || uv_timer_get_due_in(timer) > wait_ms)
         uv_timer_start(timer, on_timer, wait_ms, 0);
 }
@@ -61,6 +65,19 @@ static bool leader_is_known(const struct http_server *server)
     return status.leader_id != 0;
 }
 
+static bool may_catch_up(const struct park *park, const struct request *request)
+{
+    return !request->forwarded && !request_is_current(request) && may_wait(park, request) &&
+           request->server->state == SERVER_OPEN;
+}
+
+static bool waits_on(const struct park *park, const struct request *request, bool leader_known)
+{
+    return request->is_catching_up
+               ? may_catch_up(park, request)
+               : request->is_admitted && !leader_known && may_wait(park, request);
+}
+
 /* Handles at least one request, and more while there is time. The others return to the list, as do
  * those that must wait longer. */
 static void on_timer(uv_timer_t *timer)
@@ -74,18 +91,20 @@ static void on_timer(uv_timer_t *timer)
     park->tickets = NULL;
     park->count = 0;
     park->capacity = 0;
+    park->catching_up_count = 0;
+    park->catching_up_bytes = 0;
     bool over = false;
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = ticket_holder(&server->tickets, tickets[i]);
         if (request == NULL || request_drop_if_left(request))
             continue;
-        bool fresh = request->route == NULL;
-        if (over || (!fresh && !known && may_wait(park, request))) {
-            add(park, tickets[i], over ? NEXT_TURN_MS : TRY_AGAIN_MS);
+        if (over || waits_on(park, request, known)) {
+            add(park, request, over ? NEXT_TURN_MS : TRY_AGAIN_MS);
             continue;
         }
         request_end_wait(request);
-        (fresh ? park->first : park->again)(request);
+        request->is_catching_up = false;
+        (request->is_admitted ? park->again : park->first)(request);
         over = turn_is_over(uv_now(server->loop), clock_us() - began_us);
     }
     free(tickets);
@@ -98,7 +117,20 @@ bool park_request(struct request *request)
     if (request->forwarded || !request_needs_leader(request) || !may_wait(park, request) ||
         server->state == SERVER_FINISHING)
         return false;
-    add(park, request_wait(request, NULL), TRY_AGAIN_MS);
+    request_wait(request, NULL);
+    add(park, request, TRY_AGAIN_MS);
+    return true;
+}
+
+bool park_until_current(struct request *request)
+{
+    struct park *park = &request->server->park;
+    if (!may_catch_up(park, request) || park->catching_up_count >= BOUND_CATCHING_UP ||
+        park->catching_up_bytes >= BOUND_CATCHING_UP_BYTES)
+        return false;
+    request->is_catching_up = true;
+    request_wait(request, NULL);
+    add(park, request, TRY_AGAIN_MS);
     return true;
 }
 
@@ -110,5 +142,5 @@ void park_begin(struct request *request)
         return;
     }
     request->ticket = ticket_issue(&server->tickets, request);
-    add(&server->park, request->ticket, NEXT_TURN_MS);
+    add(&server->park, request, NEXT_TURN_MS);
 }

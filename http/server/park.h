@@ -1,10 +1,13 @@
-/* park.h - defers requests that wait for a leader, or for time on the loop.
+/* park.h - defers requests that wait for a leader, for this node to catch up, or for time on the loop.
  *
  * When the loop has been busy for long, a large request waits for its next turn.
  *
  * While the leader changes, a request that needs it fails with ERR_UNAVAILABLE, and was certainly
  * not carried out. It waits here and is retried, locally or at the new leader, before its client
  * gets 503. It is not retried if its client has left.
+ *
+ * A follower is always a little behind. So a request that it would refuse for lack of an inbox, a
+ * secret or a token waits here until it has caught up, and is checked again.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_PARK_H
 #define POSTOFFICE_HTTP_PARK_H
@@ -16,12 +19,14 @@
 typedef void (*park_handler)(struct request *request);
 
 struct park {
-    park_handler first; /* It handles a request that has waited for its turn. */
-    park_handler again; /* It handles one that has waited for a leader. */
+    park_handler first; /* It handles a request that was not admitted yet. */
+    park_handler again; /* It handles one that was. */
     uv_timer_t timer;   /* It runs while a request waits. */
     uint64_t *tickets;
     uint32_t count;
     size_t capacity;
+    uint32_t catching_up_count;
+    size_t catching_up_bytes;
     uint32_t wait_ms; /* A request waits at most so long; 0: it does not wait. */
 };
 
@@ -33,6 +38,10 @@ void park_close(struct park *park);
 /* Returns true if the request waits and will be retried. Returns false if the caller must answer
  * it, because it was forwarded or has waited long enough. */
 bool park_request(struct request *request);
+
+/* Returns true if the request waits and will be checked again. Returns false if this node is
+ * current, or if the request cannot wait or has waited long enough. */
+bool park_until_current(struct request *request);
 
 /* Handles the request, now or in one of the next turns. */
 void park_begin(struct request *request);

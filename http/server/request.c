@@ -269,6 +269,12 @@ bool request_needs_leader(const struct request *request)
            request->consistency != BACKEND_LOCAL;
 }
 
+bool request_is_current(const struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    return backend->is_current(backend->context, request->started_us);
+}
+
 uint64_t request_wait(struct request *request, request_finish finish)
 {
     const struct backend *backend = request_backend(request);

@@ -78,6 +78,8 @@ struct request {
     uint64_t ticket; /* 0: none. */
     request_finish finish;
     request_finish fail; /* It takes a result with an error; NULL: the usual answer is sent. */
+    bool is_admitted;    /* It has passed the checks before the handler. */
+    bool is_catching_up; /* It waits until this node is current (park.h). */
     bool keyed;          /* The request has an idempotency key. */
     bool is_webhook;     /* An inbox has admitted it. */
     bool is_in_doubt;    /* An earlier leader may have stored it, so 503 would be untrue. */
@@ -108,6 +110,9 @@ bool request_find_header(const struct request *request, const char *name, struct
 
 /* Returns whether only the leader can answer the request. */
 bool request_needs_leader(const struct request *request);
+
+/* Returns whether this node has applied all that was acknowledged before the request came. */
+bool request_is_current(const struct request *request);
 
 /* Returns a ticket for the backend. finish() is called with the result, unless the request has gone
  * by then. */

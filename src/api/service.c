@@ -14,6 +14,12 @@ static bool must_forward(void *context)
     return gateway_leader_is_elsewhere(service->parts.gateway);
 }
 
+static bool is_current(void *context, uint64_t since_us)
+{
+    struct service *service = context;
+    return gateway_is_current(service->parts.gateway, since_us);
+}
+
 static void forward(void *context, uint64_t ticket, struct slice request)
 {
     struct service *service = context;
@@ -141,6 +147,7 @@ struct backend service_backend(struct service *service)
         .member_remove = service_member_remove,
         .must_forward = must_forward,
         .forward = forward,
+        .is_current = is_current,
         .token_create = service_token_create,
         .token_rotate = service_token_rotate,
         .token_revoke = service_token_revoke,

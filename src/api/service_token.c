@@ -2,7 +2,7 @@
  *
  * The answer to a change waits until the other members have applied it, so that a new token works
  * on every node at once, and a revoked one on none. Members that are down are not waited for: they
- * apply the change before they serve requests again. */
+ * catch up before they refuse a token (http/server/park.h). */
 #include "service_internal.h"
 
 #include "base/bounds.h"

@@ -218,6 +218,20 @@ static void report(void *context, struct peer_report *ret_report)
     service_report(node->service, ret_report);
 }
 
+static bool leads(void *context)
+{
+    const struct node *node = context;
+    return node->leading && cluster_lease_until_ms(node->cluster) > clock_ms();
+}
+
+/* Entries without commands change nothing, and reach the store only with node_settle(). */
+static uint64_t applied_index(void *context)
+{
+    const struct node *node = context;
+    uint64_t index = catalog_applied_index(node->catalog);
+    return index < node->handed_index ? index : cluster_status(node->cluster).handed_index;
+}
+
 /* Goes on without the index if it cannot be opened: searches are only slower. */
 static void open_index(struct node *node)
 {
@@ -237,7 +251,12 @@ void node_make_parts(struct node *node)
     node->proposer = proposer_new(PROPOSER_CROWD);
     proposer_set_keys_max(node->proposer, (uint32_t)node->settings->max_idempotency_keys);
     node->writer = writer_start(node->store, node->dir.store, node_wake_applied, node);
-    node->gateway = gateway_new(&node->loop, node->settings->node_id, report, node);
+    node->gateway =
+        gateway_new(&node->loop, &(struct gateway_node){.id = node->settings->node_id,
+                                                        .context = node,
+                                                        .report = report,
+                                                        .leads = leads,
+                                                        .applied_index = applied_index});
     node->reads = reads_new(&node->loop, node->store, node->writer, READER_THREADS, 0);
     node->searches =
         reads_new(&node->loop, node->store, node->writer, SEARCH_THREADS, SEARCH_NICENESS);

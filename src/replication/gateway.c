@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "http/server/inbox_watch.h"
+#include "read_index.h"
 #include "storage/model/feature_level.h"
 
 #include <stdlib.h>
@@ -12,7 +13,8 @@ enum gateway_kind {
     GATEWAY_API = 1,
     GATEWAY_REPORT = 2,
     GATEWAY_REFUSALS = 3,
-    GATEWAY_INBOX_COUNTS = 4
+    GATEWAY_INBOX_COUNTS = 4,
+    GATEWAY_READ_INDEX = 5 /* The answer is the applied index u64, or empty if it does not lead. */
 };
 
 enum {
@@ -24,11 +26,10 @@ enum {
 struct gateway {
     struct cluster *cluster;  /* NULL: detached. */
     struct http_server *http; /* NULL: detached. */
-    uint32_t node_id;
+    struct gateway_node node;
     uv_timer_t timer;
-    gateway_report report;
-    void *report_context;
     struct peers peers;
+    struct read_index read_index;
     LIST_HEAD(, waiting) refused; /* Answered in the next turn. */
     uv_async_t async;
     unsigned handles; /* Not yet closed. */
@@ -91,7 +92,7 @@ bool gateway_leader_is_elsewhere(const struct gateway *gateway)
     if (gateway->cluster == NULL)
         return false;
     uint32_t leader = cluster_leader_id(gateway->cluster);
-    return leader != 0 && leader != gateway->node_id;
+    return leader != 0 && leader != gateway->node.id;
 }
 
 void gateway_forward(struct gateway *gateway, uint64_t ticket, struct slice request)
@@ -114,6 +115,60 @@ void gateway_forward(struct gateway *gateway, uint64_t ticket, struct slice requ
     uv_async_send(&gateway->async);
 }
 
+/* ---- The leader's applied index ---- */
+
+static void on_read_index(void *context, int rc, const struct cluster_answer *answer)
+{
+    struct gateway *gateway = context;
+    struct decoder in = decoder_of(rc == 0 ? answer->body : slice_of(NULL, 0));
+    uint64_t index = decoder_u64(&in);
+    if (in.failed)
+        read_index_failed(&gateway->read_index);
+    else
+        read_index_answered(&gateway->read_index, index);
+}
+
+static void ask_read_index(struct gateway *gateway, uint32_t leader)
+{
+    struct buffer *body = make_body(GATEWAY_READ_INDEX, slice_of(NULL, 0));
+    if (body == NULL || cluster_request(gateway->cluster, leader, body, REPORT_TIMEOUT_MS,
+                                        on_read_index, gateway) != 0)
+        read_index_failed(&gateway->read_index);
+    buffer_unref(body);
+}
+
+static bool knows_read_index(const struct gateway *gateway, uint32_t node_id)
+{
+    struct cluster_member members[PEERS_MAX];
+    unsigned count = cluster_members(gateway->cluster, members, PEERS_MAX);
+    for (unsigned i = 0; i < count; i++)
+        if (members[i].node_id == node_id)
+            return members[i].level >= FEATURE_LEVEL_READ_INDEX;
+    return false;
+}
+
+bool gateway_is_current(struct gateway *gateway, uint64_t since_us)
+{
+    const struct gateway_node *node = &gateway->node;
+    if (gateway->cluster == NULL)
+        return false;
+    uint64_t applied_index = node->applied_index(node->context);
+    if (node->leads(node->context) ||
+        read_index_is_current(&gateway->read_index, since_us, applied_index))
+        return true;
+    if (!gateway_leader_is_elsewhere(gateway))
+        return false;
+    uint32_t leader = cluster_leader_id(gateway->cluster);
+    if (!knows_read_index(gateway, leader)) {
+        /* An older leader only tells its index twice a second. */
+        const struct peer_report *report = peers_find(&gateway->peers, leader);
+        return peer_report_is_fresh(report, clock_ms()) && applied_index >= report->applied_index;
+    }
+    if (read_index_ask(&gateway->read_index, clock_us()))
+        ask_read_index(gateway, leader);
+    return false;
+}
+
 /* ---- Incoming requests ---- */
 
 struct serving {
@@ -121,27 +176,41 @@ struct serving {
     struct cluster_caller caller;
 };
 
+/* If the other member is gone, its client gets "unknown outcome". */
+static void send_answer(struct gateway *gateway, const struct cluster_caller *caller,
+                        struct slice answer)
+{
+    struct buffer *body = buffer_new(answer.length);
+    if (body != NULL && gateway->cluster != NULL) {
+        if (answer.length > 0)
+            memcpy(body->data, answer.data, answer.length);
+        body->length = answer.length;
+        cluster_answer(gateway->cluster, caller, body);
+    }
+    buffer_unref(body);
+}
+
 static void on_served(void *context, uint64_t id, struct slice answer)
 {
     struct serving *serving = context;
-    struct buffer *body = buffer_new(answer.length);
     (void)id;
-    if (body != NULL && serving->gateway->cluster != NULL) {
-        memcpy(body->data, answer.data, answer.length);
-        body->length = answer.length;
-        /* If the other member is gone, its client gets "unknown outcome". */
-        cluster_answer(serving->gateway->cluster, &serving->caller, body);
-    }
-    buffer_unref(body);
+    send_answer(serving->gateway, &serving->caller, answer);
     free(serving);
 }
 
 static void acknowledge(struct gateway *gateway, const struct cluster_call *asked)
 {
-    struct buffer *body = buffer_new(0);
-    if (body != NULL)
-        cluster_answer(gateway->cluster, &asked->caller, body);
-    buffer_unref(body);
+    send_answer(gateway, &asked->caller, slice_of(NULL, 0));
+}
+
+static void tell_read_index(struct gateway *gateway, const struct cluster_call *asked)
+{
+    const struct gateway_node *node = &gateway->node;
+    struct encoder out = {0};
+    if (node->leads(node->context))
+        encoder_u64(&out, node->applied_index(node->context));
+    send_answer(gateway, &asked->caller, encoder_slice(&out));
+    encoder_close(&out);
 }
 
 void gateway_requested(struct gateway *gateway, const struct cluster_call *asked)
@@ -159,6 +228,8 @@ void gateway_requested(struct gateway *gateway, const struct cluster_call *asked
         inbox_watch_add_news(http_server_inbox_watch(gateway->http), rest,
                              uv_now(gateway->timer.loop));
         acknowledge(gateway, asked);
+    } else if (asked->body.data[0] == GATEWAY_READ_INDEX) {
+        tell_read_index(gateway, asked);
     } else if (asked->body.data[0] == GATEWAY_API) {
         struct serving *serving = memory_new(sizeof *serving);
         *serving = (struct serving){.gateway = gateway, .caller = asked->caller};
@@ -190,7 +261,7 @@ static void tell(struct gateway *gateway, const struct cluster_member *members, 
 {
     struct buffer *body = news->length == 0 ? NULL : make_body(kind, encoder_slice(news));
     for (unsigned i = 0; i < count && body != NULL; i++)
-        if (members[i].node_id != gateway->node_id && members[i].level >= level)
+        if (members[i].node_id != gateway->node.id && members[i].level >= level)
             cluster_request(gateway->cluster, members[i].node_id, body, REPORT_TIMEOUT_MS,
                             on_report_answered, NULL);
     buffer_unref(body);
@@ -218,11 +289,11 @@ static void on_timer(uv_timer_t *timer)
         return;
     if (gateway->http != NULL)
         tell_of_inboxes(gateway, members, count);
-    struct peer_report report = {.node_id = gateway->node_id, .wall_ms = clock_wall_ms()};
-    gateway->report(gateway->report_context, &report);
+    struct peer_report report = {.node_id = gateway->node.id, .wall_ms = clock_wall_ms()};
+    gateway->node.report(gateway->node.context, &report);
     for (unsigned i = 0; i < count; i++) {
         struct buffer *body =
-            members[i].node_id == gateway->node_id ? NULL : make_report(&report, members[i].level);
+            members[i].node_id == gateway->node.id ? NULL : make_report(&report, members[i].level);
         if (body != NULL)
             cluster_request(gateway->cluster, members[i].node_id, body, REPORT_TIMEOUT_MS,
                             on_report_answered, NULL);
@@ -237,12 +308,10 @@ const struct peers *gateway_peers(const struct gateway *gateway)
 
 /* ---- Life ---- */
 
-struct gateway *gateway_new(uv_loop_t *loop, uint32_t node_id, gateway_report report, void *context)
+struct gateway *gateway_new(uv_loop_t *loop, const struct gateway_node *node)
 {
     struct gateway *gateway = memory_new_zeroed(1, sizeof *gateway);
-    gateway->node_id = node_id;
-    gateway->report = report;
-    gateway->report_context = context;
+    gateway->node = *node;
     uv_timer_init(loop, &gateway->timer);
     gateway->timer.data = gateway;
     uv_async_init(loop, &gateway->async, on_async);

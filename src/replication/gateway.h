@@ -1,5 +1,5 @@
 /* gateway.h - requests between nodes that do not go through the log: client requests forwarded to
- * the leader, status reports, and what inboxes have answered.
+ * the leader, questions for its applied index, status reports, and what inboxes have answered.
  *
  * All are member requests (raft/cluster/cluster.h); the first byte of the body is the kind. Thread: the
  * loop. */
@@ -12,11 +12,17 @@
 
 struct gateway;
 
-/* Fills the report of this node. */
-typedef void (*gateway_report)(void *context, struct peer_report *ret_report);
+/* What the gateway tells others of this node. */
+struct gateway_node {
+    uint32_t id;
+    void *context;
+    void (*report)(void *context, struct peer_report *ret_report);
+    /* Returns whether it has the lease, and has applied all that earlier leaders acknowledged. */
+    bool (*leads)(void *context);
+    uint64_t (*applied_index)(void *context);
+};
 
-struct gateway *gateway_new(uv_loop_t *loop, uint32_t node_id, gateway_report report,
-                            void *context);
+struct gateway *gateway_new(uv_loop_t *loop, const struct gateway_node *node);
 /* Set once, before the loop runs. */
 void gateway_attach(struct gateway *gateway, struct cluster *cluster, struct http_server *http);
 /* Stops sending, and ignores incoming requests from now on. */
@@ -27,6 +33,9 @@ bool gateway_leader_is_elsewhere(const struct gateway *gateway);
 /* Sends an encoded request to the leader. http gets the result by its ticket, in a later turn of
  * the loop. */
 void gateway_forward(struct gateway *gateway, uint64_t ticket, struct slice request);
+/* Returns whether this node has applied all that was acknowledged before this clock_us(). If that is
+ * not known, it asks the leader: call it again later. */
+bool gateway_is_current(struct gateway *gateway, uint64_t since_us);
 /* Handles a request from another member (cluster_callbacks.requested). */
 void gateway_requested(struct gateway *gateway, const struct cluster_call *asked);
 

@@ -34,7 +34,7 @@ BODIES = [
 def inbox(node, name, kind="github", **more):
     wait_level(node)
     secret = {} if kind == "token" else {"inbox_secret": SECRET}
-    return node.topic(name, inbox=kind, **secret, **more)
+    return node.topic(name, inbox=kind, **{**secret, **more})
 
 
 def send(node, path, body, headers):
@@ -436,11 +436,13 @@ def test_a_node_that_may_be_behind_asks_senders_to_repeat(three, name):
     """It may lack the inbox, its new secret or a new token, and senders give up after 4xx."""
 
     def statuses():
-        return [
-            post(node, name + "-absent").status,
-            post(node, name, secret=OTHER).status,
-            send(node, name + "-token", b"{}", bearer("new")).status,
-        ]
+        with ThreadPoolExecutor(3) as pool:
+            answers = [
+                pool.submit(post, node, name + "-absent"),
+                pool.submit(post, node, name, secret=OTHER),
+                pool.submit(send, node, name + "-token", b"{}", bearer("new")),
+            ]
+        return [answer.result().status for answer in answers]
 
     inbox_everywhere(three, name)
     inbox_everywhere(three, name + "-token", "token")

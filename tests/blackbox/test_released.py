@@ -413,6 +413,16 @@ def test_troubles_are_listed_while_a_released_member_leads(old_cluster):
 
 
 @needs_released
+@pytest.mark.parametrize("old_cluster", ["0.1.0", "0.4.0"], indirect=True)
+def test_a_follower_of_a_released_leader_still_tells_of_a_missing_inbox(old_cluster):
+    """That leader would never answer a question for its index."""
+    new, old, _ = old_cluster.nodes
+    restart_with(old_cluster, new, BINARY)
+    old_cluster.make_leader(old)
+    assert new.post("/in/absent", {}).status == 404
+
+
+@needs_released
 def test_a_volume_lost_during_the_upgrade(old_cluster):
     """Members cannot change while one runs the released program: the emptied one says
     so, and is rebuilt once all are upgraded."""

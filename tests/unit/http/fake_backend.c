@@ -633,6 +633,12 @@ static bool on_must_forward(void *context)
     return ((struct fake_backend *)context)->elsewhere;
 }
 
+static bool on_is_current(void *context, uint64_t since_us)
+{
+    (void)since_us;
+    return !((struct fake_backend *)context)->behind;
+}
+
 static void on_forward(void *context, uint64_t ticket, struct slice request)
 {
     struct fake_backend *fake = context;
@@ -902,6 +908,7 @@ struct backend fake_backend(struct fake_backend *fake)
         .topic_of = on_topic_of,
         .must_forward = on_must_forward,
         .forward = on_forward,
+        .is_current = on_is_current,
         .backup_open = on_backup_open,
         .backup_take = on_backup_take,
         .backup_close = on_backup_close,

@@ -37,6 +37,7 @@ struct fake_backend {
     enum publisher_type publisher_type; /* A limited caller finds publishers of this type. */
     /* Another node leads: requests are sent on, to this same server. */
     bool elsewhere;
+    bool behind; /* This node may lack changes. */
     struct fake_forward {
         uint64_t ticket;
         uint8_t *bytes;

@@ -1,0 +1,31 @@
+/* read_index.h - finds out whether a follower has applied all that was acknowledged before a given
+ * time (ReadIndex, section 6.4 of the Raft thesis).
+ *
+ * The follower asks the leader for its applied index. Once it has applied as much, it is current as
+ * of the time of the question. One question serves all requests that came before it, so strangers
+ * cannot load the leader with them.
+ *
+ * No I/O. Thread: the loop. */
+#ifndef POSTOFFICE_REPLICATION_READ_INDEX_H
+#define POSTOFFICE_REPLICATION_READ_INDEX_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { READ_INDEX_INTERVAL_US = 5000 }; /* The least time between two questions. */
+
+struct read_index {
+    bool is_asking;
+    uint64_t asked_us;    /* Time of the last question. */
+    uint64_t answered_us; /* Time of the last question that got an answer. */
+    uint64_t index;       /* That answer. */
+    uint64_t current_us;  /* Time of the last question whose answer is applied. */
+};
+
+bool read_index_is_current(struct read_index *read, uint64_t since_us, uint64_t applied_index);
+/* Returns whether to ask now. If so, call one of the next two functions with the outcome. */
+bool read_index_ask(struct read_index *read, uint64_t now_us);
+void read_index_answered(struct read_index *read, uint64_t index);
+void read_index_failed(struct read_index *read);
+
+#endif
