@@ -32,7 +32,9 @@ static void send_session(struct request *request, const struct backend_caller *c
 void session_get(struct request *request)
 {
     struct backend_caller caller;
-    send_session(request, identity_find(request, &caller) ? &caller : NULL);
+    enum identity_found found = identity_find(request, &caller);
+    if (found != IDENTITY_WAITS)
+        send_session(request, found == IDENTITY_FOUND ? &caller : NULL);
 }
 
 static void read_token(struct request *request, struct problem *problem, struct slice *ret_token)
@@ -52,6 +54,9 @@ static void sign_in(struct request *request, struct slice token)
         identity_refuse_token(request);
         return;
     }
+    /* The token may be the cluster's first. */
+    if (caller.kind == CALLER_ANONYMOUS && park_until_current(request))
+        return;
     /* A node that needs no token makes no session. */
     if (caller.kind != CALLER_ANONYMOUS && backend->session_make(backend->context, token, session))
         session_cookie_set(request, session);

@@ -119,6 +119,18 @@ void dispatch_again(struct request *request)
     call_handler(request);
 }
 
+void dispatch_readmit(struct request *request)
+{
+    request->is_admitted = false;
+    request->is_readmitted = true;
+    request->header_count = 0;
+    arena_close(&request->arena);
+    request->arena = request->kept;
+    request->kept = (struct arena){0};
+    if (!park_until_current(request))
+        dispatch(request);
+}
+
 /* Some load balancers probe by OPTIONS. */
 static enum router_verdict find_route(const struct request *request, struct router_match *ret_match)
 {

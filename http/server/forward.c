@@ -53,6 +53,14 @@ static void encode_request(const struct request *request, struct encoder *out)
     encoder_string(out, request->body);
 }
 
+/* A node without tokens ignores the one that a request has, which may be the cluster's first. */
+static bool token_was_ignored(const struct request *request)
+{
+    struct slice value;
+    return request->caller.kind == CALLER_ANONYMOUS && !request->is_readmitted &&
+           request_find_header(request, "authorization", &value);
+}
+
 /* Passes the leader's answer on. It already has this node's x-request-id. */
 static void on_answer(struct request *request, const struct backend_result *result)
 {
@@ -79,6 +87,10 @@ static void on_answer(struct request *request, const struct backend_result *resu
     if ((status == 503 && park_request(request)) ||
         (status == 504 && inbox_door_try_again(request)))
         return;
+    if (status == 401 && token_was_ignored(request)) {
+        dispatch_readmit(request);
+        return;
+    }
     if (status == 503 && request->is_in_doubt) {
         request->header_count = 0;
         request_fail_result(request, &(struct backend_result){.code = ERR_UNAVAILABLE});

@@ -99,10 +99,19 @@ static const char *find_caller(const struct request *request, struct arena *aren
     return NULL;
 }
 
-bool identity_find(struct request *request, struct backend_caller *ret_caller)
+/* The token may be newer than this node's state. */
+static bool wait_for_token(struct request *request, const char *fault)
+{
+    return (fault == unknown_token || fault == ended_session) && park_until_current(request);
+}
+
+enum identity_found identity_find(struct request *request, struct backend_caller *ret_caller)
 {
     bool by_cookie;
-    return find_caller(request, &request->arena, ret_caller, &by_cookie) == NULL;
+    const char *fault = find_caller(request, &request->arena, ret_caller, &by_cookie);
+    if (fault == NULL)
+        return IDENTITY_FOUND;
+    return wait_for_token(request, fault) ? IDENTITY_WAITS : IDENTITY_UNKNOWN;
 }
 
 /* ---- Admission ---- */
@@ -124,13 +133,12 @@ static void refuse(struct request *request, int status, const char *code, const 
     request_refuse(request, status, code, detail);
 }
 
-/* The token may be newer than this node's state. A node that cannot find out still answers 401, so
- * that people who look for the cause of an outage learn of a wrong token. */
+/* A node that cannot catch up still answers 401, so that people who look for the cause of an outage
+ * learn of a wrong token. */
 static bool refuse_unknown(struct request *request, const char *detail)
 {
-    if ((detail == unknown_token || detail == ended_session) && park_until_current(request))
-        return false;
-    refuse(request, 401, "unauthorized", detail);
+    if (!wait_for_token(request, detail))
+        refuse(request, 401, "unauthorized", detail);
     return false;
 }
 

@@ -31,9 +31,11 @@ bool identity_admit_sender(struct request *request, struct slice token);
 /* Returns whether this node knows that token, without refusing the request. */
 bool identity_knows_sender(struct request *request, struct slice token);
 
+enum identity_found { IDENTITY_FOUND, IDENTITY_UNKNOWN, IDENTITY_WAITS };
+
 /* Finds the caller without refusing the request. The caller's texts are borrowed until the next
  * turn of the loop. */
-bool identity_find(struct request *request, struct backend_caller *ret_caller);
+enum identity_found identity_find(struct request *request, struct backend_caller *ret_caller);
 bool identity_of_token(const struct request *request, struct slice token,
                        struct backend_caller *ret_caller);
 /* Answers 401 for an unknown token, or lets the request wait in the same way. */

@@ -8,8 +8,10 @@
 #include "http/server/inbox_checks.h"
 #include "http/server/inbox_parts.h"
 #include "http/server/server_internal.h"
+#include "storage/model/options.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 enum {
     SHARE_DIVISOR = 4,
@@ -214,8 +216,24 @@ static bool admit_token(struct request *request, const struct inbox_options *inb
 
 /* ---- Signatures ---- */
 
-static bool admit_signature(struct request *request, const struct inbox_options *inbox)
+static uint64_t hash_options(struct request *request, const struct topic *topic)
 {
+    struct encoder *out = request_scratch(request);
+    topic_options_encode(out, &topic->options);
+    return XXH3_64bits(out->data, out->length);
+}
+
+/* After a wait to catch up, the same options would refuse it again. Hashing its body twice would
+ * make right signatures wait. */
+static bool is_still_wrong(struct request *request, const struct topic *topic)
+{
+    return request->signature_fault != NULL &&
+           request->refusing_options == hash_options(request, topic);
+}
+
+static bool admit_signature(struct request *request, const struct topic *topic)
+{
+    const struct inbox_options *inbox = &topic->options.inbox;
     struct inbox_door *door = &request->server->door;
     const struct inbox_request signed_parts = inbox_request_of(request);
     if (door->verifier == NULL)
@@ -230,14 +248,17 @@ static bool admit_signature(struct request *request, const struct inbox_options 
     }
     door->paid_us = (door->paid_us > began_us ? door->paid_us : began_us) +
                     (clock_us() - began_us) * SHARE_DIVISOR;
+    request->signature_fault = fault;
+    request->refusing_options = hash_options(request, topic);
     fail_if_current(request, 401, "unauthorized", fault);
     return false;
 }
 
-static void admit(struct request *request, const struct inbox_options *inbox)
+static void admit(struct request *request, const struct topic *topic)
 {
+    const struct inbox_options *inbox = &topic->options.inbox;
     if (inbox->kind == INBOX_TOKEN ? !admit_token(request, inbox)
-                                   : !admit_signature(request, inbox))
+                                   : !admit_signature(request, topic))
         return;
     if (inbox_answer_signed_check(request, inbox))
         return;
@@ -282,7 +303,7 @@ static void resume(struct request *request)
     request_end_wait(request);
     const struct topic *topic = inbox_door_topic(request);
     if (topic != NULL)
-        admit(request, &topic->options.inbox);
+        admit(request, topic);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -327,9 +348,11 @@ void inbox_door_enter(struct request *request)
     if (request->body.length > request_limits(request)->message_bytes_max)
         fail(request, 413, "too_large",
              "The body is larger than a message may be (--max-message-bytes).");
+    else if (is_still_wrong(request, topic))
+        fail_if_current(request, 401, "unauthorized", request->signature_fault);
     else if (request->forwarded || topic->options.inbox.kind == INBOX_TOKEN ||
              (line->count == 0 && has_time(door)))
-        admit(request, &topic->options.inbox);
+        admit(request, topic);
     else
         wait_in(line, request);
 }

@@ -56,13 +56,18 @@ static bool may_wait(const struct park *park, const struct request *request)
     return (clock_us() - request->started_us) / 1000 < park->wait_ms;
 }
 
+static struct backend_status status_of(const struct http_server *server)
+{
+    struct backend_status status = {0};
+    server->backend.status(server->backend.context, &status);
+    return status;
+}
+
 /* Requests are retried only once a leader is known. Parsing large bodies again and again would
  * delay the election that they wait for. */
 static bool leader_is_known(const struct http_server *server)
 {
-    struct backend_status status = {0};
-    server->backend.status(server->backend.context, &status);
-    return status.leader_id != 0;
+    return status_of(server).leader_id != 0;
 }
 
 static bool may_catch_up(const struct park *park, const struct request *request)
@@ -126,7 +131,8 @@ bool park_until_current(struct request *request)
 {
     struct park *park = &request->server->park;
     if (!may_catch_up(park, request) || park->catching_up_count >= BOUND_CATCHING_UP ||
-        park->catching_up_bytes >= BOUND_CATCHING_UP_BYTES)
+        park->catching_up_bytes >= BOUND_CATCHING_UP_BYTES ||
+        status_of(request->server).halted != NULL)
         return false;
     request->is_catching_up = true;
     request_wait(request, NULL);

@@ -73,12 +73,15 @@ struct request {
     struct slice topic; /* For a limited caller: that of the publisher, message or replay. */
     bool by_cookie;     /* The cookie of the web admin has identified the caller. */
     enum backend_consistency consistency;
+    const char *signature_fault; /* An inbox has refused it for this reason; NULL: none has. */
+    uint64_t refusing_options;   /* This is the hash of that inbox's options. */
 
     /* ---- Handling ---- */
     uint64_t ticket; /* 0: none. */
     request_finish finish;
     request_finish fail; /* It takes a result with an error; NULL: the usual answer is sent. */
     bool is_admitted;    /* It has passed the checks before the handler. */
+    bool is_readmitted;  /* It has gone through them a second time, for the leader's 401. */
     bool is_catching_up; /* It waits until this node is current (park.h). */
     bool keyed;          /* The request has an idempotency key. */
     bool is_webhook;     /* An inbox has admitted it. */

@@ -84,6 +84,8 @@ void dispatch(struct request *request);
 void dispatch_admitted(struct request *request);
 /* Calls the handler again after a wait for a leader, without the checks. */
 void dispatch_again(struct request *request);
+/* Repeats the checks of an admitted request, once this node has caught up. */
+void dispatch_readmit(struct request *request);
 
 /* request.c, for the sources of requests */
 /* Sets the members that follow from the method, the target and the fields. The caller has set the

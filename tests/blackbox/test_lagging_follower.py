@@ -8,6 +8,7 @@ import pytest
 from cluster import standing_still
 from node import wait_until
 from senders import SECRET, signed
+from test_feature_level import wait_level
 from test_inbox import OTHER, change, count, inbox, inbox_everywhere, post
 from test_tokens import bearer
 
@@ -36,6 +37,19 @@ def webhook(name, **how):
     return "POST", f"/in/{name}", b"{}", signed("github", b"{}", **how)
 
 
+def make_backlog(leader):
+    """So that a follower needs longer to catch up than to read its requests."""
+    leader.topic("backlog")
+    for _ in range(100):
+        leader.publish("x" * 100_000, "backlog")
+
+
+def verdict(response):
+    """The status, or for a session whose it is."""
+    body = response.read()
+    return json.loads(body)["name"] if body.startswith(b'{"needed"') else response.status
+
+
 def answers_after_pause(follower, make_requests):
     """The follower stands still during the changes, and the requests wait in its sockets."""
     with contextlib.ExitStack() as stack:
@@ -44,7 +58,7 @@ def answers_after_pause(follower, make_requests):
             for what, request in make_requests().items():
                 connections[what] = stack.enter_context(contextlib.closing(follower.connect()))
                 connections[what].request(*request)
-        return {what: each.getresponse().status for what, each in connections.items()}
+        return {what: verdict(each.getresponse()) for what, each in connections.items()}
 
 
 @pytest.mark.sanitize
@@ -55,9 +69,7 @@ def test_new_inboxes_secrets_and_tokens_work_on_a_follower_that_stood_still(guar
     leader = guarded.wait_leader()
 
     def make_requests():
-        leader.topic("backlog")
-        for _ in range(100):  # So that it needs longer to catch up than to read the requests.
-            leader.publish("x" * 100_000, "backlog")
+        make_backlog(leader)
         inbox(leader, "new")
         assert change(leader, "secret", inbox_secret=OTHER).status == 200
         assert change(leader, "kind", inbox="github", inbox_secret=SECRET).status == 200
@@ -75,6 +87,7 @@ def test_new_inboxes_secrets_and_tokens_work_on_a_follower_that_stood_still(guar
             "token of the API": ("POST", "/api/messages", message, bearer(token)),
             "sign-in": ("POST", "/api/session", sign_in),
             "session": ("GET", "/api/topics", None, {"cookie": cookie}),
+            "who is signed in": ("GET", "/api/session", None, {"cookie": cookie}),
             "no inbox": webhook("absent"),
             "wrong secret": webhook("new", secret=OTHER),
             "wrong token": ("GET", "/api/topics", None, bearer(token + "x")),
@@ -84,12 +97,36 @@ def test_new_inboxes_secrets_and_tokens_work_on_a_follower_that_stood_still(guar
     statuses = answers_after_pause(guarded.others(leader)[0], make_requests)
     assert {what: status for what, status in statuses.items() if status != 200} == {
         "token of the API": 201,
+        "sign-in": "shop",
+        "who is signed in": "shop",
         "no inbox": 404,
         "wrong secret": 401,
         "wrong token": 401,
         "wrong method": 405,
     }
     assert [count(leader, name) for name in ("new", "secret", "kind", "token")] == [1, 1, 1, 2]
+
+
+@pytest.mark.sanitize
+def test_the_first_token_works_on_a_follower_that_stood_still(cluster):
+    leader = cluster.wait_leader()
+    wait_level(cluster.others(leader)[0])  # Without the cluster's id nobody can sign in there.
+
+    def make_requests():
+        make_backlog(leader)
+        leader.token = new_token(leader, "boss", "admin")
+        message = json.dumps({"topic": "backlog", "payload": 1})
+        return {
+            "publish": ("POST", "/api/messages", message, bearer(leader.token)),
+            "search": ("GET", "/api/messages?topic=back%6cog&limit=1", None, bearer(leader.token)),
+            "sign-in": ("POST", "/api/session", json.dumps({"token": leader.token})),
+            "wrong": ("POST", "/api/messages", message, bearer("wrong")),
+            "none": ("POST", "/api/messages", message),
+        }
+
+    statuses = answers_after_pause(cluster.others(leader)[0], make_requests)
+    assert statuses == {"publish": 201, "search": 200, "sign-in": "boss", "wrong": 401, "none": 401}
+    assert count(leader, "backlog") == 101
 
 
 def test_any_node_takes_a_webhook_right_after_a_change_through_any_node(cluster, seed):

@@ -17,6 +17,9 @@ enum { BODY_MAX = 16 * 1024 * 1024 };
 static const struct backend_caller admin = {
     .kind = CALLER_OF_FILE, .role = ROLE_ADMIN, .name = {(const uint8_t *)"app", 3}};
 
+static const struct backend_caller anonymous = {
+    .kind = CALLER_ANONYMOUS, .role = ROLE_ADMIN, .name = {(const uint8_t *)"any", 3}};
+
 static void open_behind(struct house *house, uint32_t wait_ms)
 {
     const struct http_options options = {.body_bytes_max = BODY_MAX,
@@ -65,6 +68,32 @@ static void test_known_and_missing_tokens_do_not_wait(void **state)
     open_behind(&house, 60000);
     expect(&house, post(&house, "/api/publishers/7/resume", "", 0), 401);
     expect(&house, post(&house, "/api/publishers/7/resume", "good", 0), 200);
+    house_close(&house, 0);
+}
+
+static void test_a_node_that_needs_a_person_lets_nothing_wait(void **state)
+{
+    (void)state;
+    struct house house;
+    open_behind(&house, 60000);
+    house.fake.status.halted = "removed";
+    expect(&house, post(&house, "/api/messages", "wrong", 1), 401);
+    expect(&house, post(&house, "/in/new", "", 1), 503);
+    house_close(&house, 0);
+}
+
+/* As when only the leader has a file of tokens. */
+static void test_a_token_that_only_the_leader_asks_for_is_checked_again_once(void **state)
+{
+    (void)state;
+    struct house house;
+    open_behind(&house, 60000);
+    house.fake.behind = false;
+    house.fake.caller = &anonymous;
+    house.fake.elsewhere = true;
+    house.fake.revoked = true;
+    expect(&house, post(&house, "/api/publishers/7/resume", "good", 0), 401);
+    assert_string_equal(house.fake.log, "forward\nrecognize 0 0 any\nforward\nrecognize 0 0 any\n");
     house_close(&house, 0);
 }
 
@@ -133,6 +162,8 @@ int main(void)
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_known_and_missing_tokens_do_not_wait),
+        cmocka_unit_test(test_a_node_that_needs_a_person_lets_nothing_wait),
+        cmocka_unit_test(test_a_token_that_only_the_leader_asks_for_is_checked_again_once),
         cmocka_unit_test(test_waiting_bodies_are_bounded_and_their_room_returns),
         cmocka_unit_test(test_a_leader_that_is_behind_takes_no_token_for_revoked),
         cmocka_unit_test(test_a_request_stops_waiting_when_its_client_leaves),
