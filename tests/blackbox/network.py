@@ -51,7 +51,7 @@ def run(*command, stdin=None):
 
 
 class Network:
-    def __init__(self, hosts=3):
+    def __init__(self, hosts=3, congestion_control=None):
         for program in ("ip", "nft", "tc"):
             if shutil.which(program) is None:
                 raise Refused(f"{program} is not installed")
@@ -61,6 +61,7 @@ class Network:
         self._switch = f"{self._tag}-switch"
         self._plug = f"{self._tag}x"  # The name of an interface: 15 letters.
         self._made = []
+        self._congestion_control = congestion_control  # None: the machine's.
         self.hosts = list(range(1, hosts + 1))
         try:
             self._build()
@@ -167,6 +168,9 @@ class Network:
             f"address add {self.address(host)}/24 dev {interface}",
             f"link set {interface} up",
         ]
+        if self._congestion_control:
+            route = f"{self.address(0)}/24 dev {interface}"
+            lines.append(f"route replace {route} congctl {self._congestion_control}")
         where = ["-n", namespace] if namespace else []
         run("ip", *where, "-batch", "-", stdin="\n".join(lines) + "\n")
 
