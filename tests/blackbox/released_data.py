@@ -4,6 +4,7 @@ it. Run as a script it makes those of one version anew:
     tests/blackbox/released_data.py "$(scripts/released)" 0.2.0
 """
 
+import contextlib
 import json
 import sys
 import tarfile
@@ -13,7 +14,9 @@ from node import Node, wait_until
 from receiver import Receiver, Reply, ok
 
 HERE = Path(__file__).parent / "released"
-VERSIONS = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+# The newest feature level of each release.
+LEVELS = {"0.1.0": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "0.5.0": 6}
+VERSIONS = tuple(LEVELS)
 # What changes from one moment or node to the next.
 FLEETING = {
     "now",
@@ -25,6 +28,22 @@ FLEETING = {
     "delay_seconds",
     "recovery",
 }
+
+
+def since(version):
+    return VERSIONS[VERSIONS.index(version) :]
+
+
+@contextlib.contextmanager
+def running(program):
+    """A new node of this program, also outside pytest."""
+    node = Node()
+    node.binary = Path(program)
+    try:
+        yield node.start()
+    finally:
+        node.close()
+        node.remove()
 
 
 def archive_of(version):

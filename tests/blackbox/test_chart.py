@@ -236,6 +236,7 @@ VALUES = {
         "new": {**EVERYTHING, "openshift": True, "networkPolicy": {"enabled": False}},
         "named": {"fullnameOverride": "other"},
     },
+    "0.5.0": {},
 }
 
 

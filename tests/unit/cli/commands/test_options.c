@@ -55,7 +55,6 @@ static void test_rows_are_stored_and_in_the_history(void **state)
                                                        : sizeof(uint32_t);
         expect(option->tag == ++tag, option, "the next tag");
         expect(option->size == size, option, "a member of its type");
-        expect(tag <= 32 || option->level > 0 || option->part_of != 0, option, "a feature level");
         publisher_options_init(&before);
         if (option_owner(option) != NULL)
             set_sample(option_owner(option), &before);
@@ -69,6 +68,39 @@ static void test_rows_are_stored_and_in_the_history(void **state)
                option, "its name in the history");
         encoder_close(&bytes);
         encoder_close(&changes);
+    }
+    assert_nothing_missing();
+}
+
+/* The last tags that each release knows. Its members refuse a later one. */
+static const struct {
+    uint32_t level;
+    uint16_t topic_tag, publisher_tag;
+} releases[] = {{1, 6, 24}, {3, 6, 32}, {4, 6, 32}, {5, 15, 37}, {6, 22, 40}};
+
+static void check_levels(const struct option_table *table, uint32_t level, uint16_t last_tag)
+{
+    assert_true(table->end - table->begin >= last_tag);
+    OPTIONS_FOREACH (option, *table) {
+        uint32_t needed = option->level;
+        if (needed == 0 && option->part_of != 0)
+            needed = option_owner(option)->level;
+        /* These rows have no level: they are set only with an inbox, or by a leader of level 5. */
+        if (needed == 0 && table == &topic_option_table && option->tag >= 9 && option->tag <= 15)
+            needed = 5;
+        if (option->tag > last_tag)
+            expect(needed > level, option, "a level above those of the releases that refuse it");
+        else
+            expect(needed <= level, option, "the level at which it was released");
+    }
+}
+
+static void test_a_released_level_gets_no_new_option(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof releases / sizeof *releases; i++) {
+        check_levels(&topic_option_table, releases[i].level, releases[i].topic_tag);
+        check_levels(&publisher_option_table, releases[i].level, releases[i].publisher_tag);
     }
     assert_nothing_missing();
 }
@@ -198,6 +230,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_are_stored_and_in_the_history),
+        cmocka_unit_test(test_a_released_level_gets_no_new_option),
         cmocka_unit_test(test_options_have_flags),
         cmocka_unit_test(test_options_have_form_fields),
         cmocka_unit_test(test_options_are_in_openapi),
