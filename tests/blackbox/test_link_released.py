@@ -7,7 +7,7 @@ import pytest
 from link_line import Line, links, listed, stored
 from node import BINARY, wait_until
 from receiver import Reply
-from test_feature_level import wait_level
+from test_feature_level import KNOWN, wait_level
 from test_released import FOLDER, needs_released
 from test_restore import backup, restore
 
@@ -21,7 +21,7 @@ def run(node, binary):
         assert node.stop() == 0
     node.binary = binary
     node.start()
-    level = 5 if binary == OLD else 6
+    level = 5 if binary == OLD else KNOWN
     wait_until(lambda: node.get("/api/cluster").json()["data"]["level"] == level, "the level is up")
     return node
 

@@ -19,6 +19,7 @@ from node import BINARY, Node, run_program, wait_until
 from released_data import VERSIONS, tell, told_of, unpack, without_fleeting
 from senders import SECRET, signed
 from test_cancel import cancelled
+from test_feature_level import KNOWN as NEWEST_LEVEL
 from test_filter_holds import publish, replay, tenants
 
 pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk]
@@ -28,7 +29,6 @@ RELEASED = f"{FOLDER}/0.1.0/postoffice"
 needs_released = pytest.mark.skipif(
     FOLDER is None, reason="needs the released programs: scripts/test --slow"
 )
-NEWEST_LEVEL = 6
 BEFORE_0_4 = VERSIONS[: VERSIONS.index("0.4.0")]
 
 
@@ -127,11 +127,9 @@ def level(node):
 @pytest.mark.parametrize(
     "old_cluster, leader_first, refusal",
     [
-        ("0.1.0", True, "format 11, this program knows 6"),
-        ("0.1.0", False, "format 11, this program knows 6"),
-        ("0.2.0", True, "format 11, written by"),
-        ("0.3.0", True, "format 11, written by"),
-        ("0.4.0", True, "format 11, written by"),
+        ("0.1.0", True, "format 12, this program knows 6"),
+        ("0.1.0", False, "format 12, this program knows 6"),
+        *((version, True, "format 12, written by") for version in VERSIONS[1:]),
     ],
     indirect=["old_cluster"],
 )

@@ -77,12 +77,20 @@ static void test_level_5_stays_as_it_was(void **state)
     compare(5, STEPS / 3);
 }
 
+/* Members of 0.5.0 may apply the same entries. */
+static void test_level_6_stays_as_it_was(void **state)
+{
+    (void)state;
+    compare(6, STEPS / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_store_equals_naive_model),
         cmocka_unit_test(test_the_newest_level),
         cmocka_unit_test(test_level_5_stays_as_it_was),
+        cmocka_unit_test(test_level_6_stays_as_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
