@@ -16,7 +16,7 @@ import pytest
 from cluster import Cluster, ClusterWriters
 from link_line import link, listed
 from node import BINARY, Node, run_program, wait_until
-from released_data import VERSIONS, tell, told_of, unpack, without_fleeting
+from released_data import LEVELS, VERSIONS, tell, told_of, unpack, without_fleeting
 from senders import SECRET, signed
 from test_cancel import cancelled
 from test_feature_level import KNOWN as NEWEST_LEVEL
@@ -25,7 +25,6 @@ from test_filter_holds import publish, replay, tenants
 pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk]
 
 FOLDER = os.environ.get("POSTOFFICE_RELEASED")
-RELEASED = f"{FOLDER}/0.1.0/postoffice"
 needs_released = pytest.mark.skipif(
     FOLDER is None, reason="needs the released programs: scripts/test --slow"
 )
@@ -97,8 +96,8 @@ def test_released_data_is_erased(new_node, tmp_path, version):
 
 @pytest.fixture
 def old_cluster(request):
-    """Three members of a released program."""
-    version = getattr(request, "param", "0.1.0")
+    """Three members of a released program; by default of the last, from which most users come."""
+    version = getattr(request, "param", VERSIONS[-1])
 
     def make(number, *flags):
         node = Node(*flags)
@@ -106,10 +105,17 @@ def old_cluster(request):
         return node
 
     cluster = Cluster(make=make).start()
+    cluster.released, cluster.level = cluster.nodes[0].binary, LEVELS[version]
     yield cluster
     cluster.close()
     for node in cluster.nodes:
         node.remove()
+
+
+from_the_first = pytest.mark.parametrize("old_cluster", VERSIONS[:1], indirect=True)
+from_the_first_and_the_last = pytest.mark.parametrize(
+    "old_cluster", [VERSIONS[0], VERSIONS[-1]], indirect=True
+)
 
 
 def restart_with(cluster, node, binary):
@@ -121,6 +127,13 @@ def restart_with(cluster, node, binary):
 
 def level(node):
     return node.get("/api/cluster").json()["data"].get("level")
+
+
+def wait_released_level(cluster):
+    wait_until(
+        lambda: {level(node) or 1 for node in cluster.nodes} == {cluster.level},
+        "the released members have reached their level",
+    )
 
 
 @needs_released
@@ -170,6 +183,7 @@ def test_upgrade_and_way_back_under_load(old_cluster, receiver, leader_first, re
 
 
 @needs_released
+@from_the_first
 def test_members_of_two_versions_hear_each_other(old_cluster):
     """The released program knows no figures of members, and is sent none."""
     new = old_cluster.followers()[0]
@@ -187,6 +201,7 @@ def test_members_of_two_versions_hear_each_other(old_cluster):
 
 
 @needs_released
+@from_the_first
 def test_a_released_leader_overwrites_nothing(old_cluster, receiver):
     """It does not know If-Match: another member refuses what it would ignore."""
     leader = old_cluster.wait_leader()
@@ -208,7 +223,7 @@ def test_a_released_leader_overwrites_nothing(old_cluster, receiver):
 @needs_released
 def test_the_command_line_asks_a_released_node(receiver):
     node = Node()
-    node.binary = Path(RELEASED)
+    node.binary = Path(f"{FOLDER}/0.1.0/postoffice")
     node.start()
     try:
         node.topic()
@@ -317,6 +332,7 @@ def test_a_released_node_is_named_as_one_that_shows_secret_urls(new_node, versio
 
 
 @needs_released
+@from_the_first
 def test_replays_beside_the_released_program(old_cluster, receiver):
     """Whoever leads, a replay does what the released program can do, and is
     stored as that knows it."""
@@ -421,6 +437,33 @@ def test_a_follower_of_a_released_leader_still_tells_of_a_missing_inbox(old_clus
 
 
 @needs_released
+@pytest.mark.parametrize("new_leads", [True, False], ids=["old is lost", "new is lost"])
+def test_a_lost_volume_is_rebuilt_by_a_leader_of_the_other_version(old_cluster, new_leads):
+    wait_released_level(old_cluster)
+    new, old, _ = old_cluster.nodes
+    leader, lost = (new, old) if new_leads else (old, new)
+    old.topic()
+    identities = [old.publish(0)["id"]]
+    restart_with(old_cluster, new, BINARY)
+    identities.append(old_cluster.make_leader(leader).publish(1)["id"])
+    lost.kill()
+    shutil.rmtree(lost.directory)
+    lost.start()
+    wait_until(
+        lambda: [each["role"] for each in old_cluster.told_by(leader)["members"]] == ["voter"] * 3,
+        "it votes again",
+    )
+    assert {each["level"] for each in old_cluster.wait_agreement()} == {old_cluster.level}
+    for node in old_cluster.others(new):
+        restart_with(old_cluster, node, BINARY)
+    wait_until(lambda: level(lost) == NEWEST_LEVEL, "the level rises")
+    old_cluster.make_leader(lost)
+    assert [lost.message(each)["payload"] for each in identities] == [0, 1]
+    old_cluster.wait_agreement()
+
+
+@needs_released
+@from_the_first
 def test_a_volume_lost_during_the_upgrade(old_cluster):
     """Members cannot change while one runs the released program: the emptied one says
     so, and is rebuilt once all are upgraded."""
@@ -442,6 +485,7 @@ def test_a_volume_lost_during_the_upgrade(old_cluster):
 
 
 @needs_released
+@from_the_first_and_the_last
 def test_leaders_of_both_versions_are_killed(old_cluster, receiver):
     leader = old_cluster.wait_leader()
     leader.topic()
@@ -464,8 +508,10 @@ def test_leaders_of_both_versions_are_killed(old_cluster, receiver):
 
 
 @needs_released
+@from_the_first_and_the_last
 def test_a_member_that_slept_through_the_upgrade(old_cluster):
     """The level waits for it, so that it can come back as it was."""
+    wait_released_level(old_cluster)
     old_cluster.wait_leader().topic()
     away, *others = old_cluster.nodes
     for node in others:
@@ -473,7 +519,7 @@ def test_a_member_that_slept_through_the_upgrade(old_cluster):
     assert away.stop() == 0
     others[0].publish(1)
     time.sleep(3)  # The leader looks once a second.
-    assert {level(node) for node in others} == {1}
+    assert {level(node) for node in others} == {old_cluster.level}
     away.start()
     old_cluster.wait_agreement()
     restart_with(old_cluster, away, BINARY)
@@ -481,9 +527,11 @@ def test_a_member_that_slept_through_the_upgrade(old_cluster):
 
 
 @needs_released
+@from_the_first_and_the_last
 def test_a_released_member_returns_behind_the_rise(old_cluster):
     """The level rose while it was away, last seen with the new program. It stops
     at the first entry that it does not know, and goes on once it is upgraded again."""
+    wait_released_level(old_cluster)
     old_cluster.wait_leader().topic()
     hold = run_program("cluster", "hold-level", f"--url={old_cluster.nodes[0].url}")
     assert hold.returncode == 0, hold
@@ -495,7 +543,7 @@ def test_a_released_member_returns_behind_the_rise(old_cluster):
     release = run_program("cluster", "release-level", f"--url={others[0].url}")
     assert release.returncode == 0, release
     wait_until(lambda: {level(node) for node in others} == {NEWEST_LEVEL}, "the level rises")
-    away.binary = Path(RELEASED)
+    away.binary = old_cluster.released
     away.start(wait=False)
     for number in range(100):
         old_cluster.wait_leader(among=others).publish(number)
