@@ -10,20 +10,18 @@ set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 option(POSTOFFICE_TESTS "Build the unit tests; needs cmocka" OFF)
 option(POSTOFFICE_FUZZ "Build the fuzz targets; needs clang" OFF)
-option(POSTOFFICE_LTO "Optimize a release at link time; needs GCC" ON)
+option(POSTOFFICE_LTO "Optimize at link time; needs GCC" OFF)
 set(POSTOFFICE_SANITIZE "" CACHE STRING "For -fsanitize=, such as address,undefined")
 
 # Assertions state what must never be false; they stay on in a release.
-set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
-# Line numbers are enough for tests, and are quicker to compile and to link.
-if(POSTOFFICE_TESTS)
-    string(APPEND CMAKE_C_FLAGS_RELEASE " -g1")
-endif()
-# The objects also have plain code, so that only the program takes a minute to link.
-if(POSTOFFICE_LTO AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-    add_compile_options(-flto -ffat-lto-objects)
-    add_link_options(
-        "$<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,postoffice>,-flto=auto,-fno-lto>")
+# Line numbers are enough for a stack trace, and are quicker to compile and to link.
+set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
+if(POSTOFFICE_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+    add_compile_options(-flto -g2)
+    add_link_options(-flto=auto)
+    # The plain tools may lack the plugin that reads these objects.
+    set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
+    set(CMAKE_RANLIB ${CMAKE_C_COMPILER_RANLIB})
 endif()
 include(cmake/dependencies.cmake)
 

@@ -6,7 +6,7 @@ WORKDIR /postoffice
 COPY scripts/setup scripts/sources scripts/mirror scripts/
 RUN apt-get -qq update && apt-get -qq upgrade && scripts/setup build
 COPY . .
-RUN cmake -B build && cmake --build build -j "$(nproc)" \
+RUN cmake -B build -DPOSTOFFICE_LTO=ON && cmake --build build -j "$(nproc)" \
     && cmake --install build --strip --prefix /image/usr/local \
     && scripts/bundle image /image \
     && echo 'postoffice:x:999:999::/data:/' >/image/etc/passwd \
