@@ -155,6 +155,20 @@ static int run_one(const struct arguments *arguments)
     return result.violation[0] != '\0';
 }
 
+/* Runs a mutant's red seed again with all rules. If it is still red, it has caught nothing. */
+static bool is_red_by_itself(const struct runner_options *runner, uint64_t seed)
+{
+    struct runner_report report;
+    struct runner_options control = *runner;
+    control.mutant = MUTANT_NONE;
+    control.from = seed;
+    control.seeds = 1;
+    control.jobs = 1;
+    runner_run(&control, &report);
+    printf("seed %" PRIu64 " with all rules: %s\n", seed, report.red != 0 ? "also red" : "green");
+    return report.red != 0;
+}
+
 static int run_many(const struct arguments *arguments)
 {
     struct runner_report report;
@@ -176,7 +190,9 @@ static int run_many(const struct arguments *arguments)
     printf("%" PRIu64 " seeds from %" PRIu64 "%s%s: %" PRIu64 " red\n", report.seeds, runner->from,
            whole ? "" : " without the rule: ", whole ? "" : mutant_description(runner->mutant),
            report.red);
-    return arguments->expect_red ? report.red == 0 : report.red != 0;
+    if (arguments->expect_red)
+        return report.red == 0 || is_red_by_itself(runner, report.red_seed);
+    return report.red != 0;
 }
 
 int main(int argc, char **argv)
@@ -196,6 +212,6 @@ int main(int argc, char **argv)
     logger_setup((enum logger_level)LOGGER_LEVELS, LOGGER_TEXT);
     bool red = arguments.one ? run_one(&arguments) : run_many(&arguments);
     if (arguments.one && arguments.expect_red)
-        red = !red;
+        red = !red || is_red_by_itself(&arguments.runner, arguments.seed);
     return red;
 }

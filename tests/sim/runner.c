@@ -27,6 +27,7 @@ struct place {
 struct board {
     atomic_uint_fast64_t next;
     atomic_uint_fast64_t red;
+    uint64_t red_seed;
     atomic_bool stop;
     struct place places[JOBS_MAX];
 };
@@ -63,6 +64,8 @@ static void report_violation(const struct runner_options *options, struct board 
                              uint64_t seed, const char *text)
 {
     uint64_t number = atomic_fetch_add(&board->red, 1);
+    if (number == 0)
+        board->red_seed = seed;
     if (options->first_red)
         atomic_store(&board->stop, true);
     if (number >= RED_SHOWN)
@@ -217,7 +220,8 @@ void runner_run(const struct runner_options *options, struct runner_report *ret)
     }
     watch(options, board);
     *ret = (struct runner_report){.seeds = done_by_all(options, board),
-                                  .red = atomic_load(&board->red)};
+                                  .red = atomic_load(&board->red),
+                                  .red_seed = board->red_seed};
     for (unsigned i = 0; i < options->jobs; i++) {
         add_totals(&ret->totals, &board->places[i].totals);
         ret->hash += board->places[i].hash;

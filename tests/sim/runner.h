@@ -26,7 +26,8 @@ struct runner_options {
 struct runner_report {
     uint64_t seeds;
     uint64_t red;
-    uint64_t hash; /* Of all traces; equal for equal seeds. */
+    uint64_t red_seed; /* The first that was found red, if any. */
+    uint64_t hash;     /* Of all traces; equal for equal seeds. */
     struct sim_totals totals;
 };
 
