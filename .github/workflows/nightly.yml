@@ -11,20 +11,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite:
-          - --nightly
-          - --threads
-          - --slow analyzer
-          - --slow builds
-          - --slow blackbox
-          - --slow weather
-          - --slow released
-          - --slow manifests
-          - --slow newest
-          - --slow release
-          - --slow image
-          - --slow machines
+        suite: [simulation, blackbox, asan, delays, browser]
     uses: ./.github/workflows/suite.yml
     with:
-      command: scripts/test ${{ matrix.suite }}
+      command: scripts/test --nightly ${{ matrix.suite }}
       minutes: 240

@@ -9,28 +9,30 @@ jobs:
     uses: ./.github/workflows/test.yml
   nightly:
     uses: ./.github/workflows/nightly.yml
+  suites:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The suite kubernetes needs cgroup v1, which these runners lack.
+        suite: [manifests, laws, released, threads, newest, fuzz, machines]
+    uses: ./.github/workflows/suite.yml
+    with:
+      command: scripts/test --release ${{ matrix.suite }}
+      minutes: 120
+  # The files that are published are those that were tested, each on its own architecture.
   build:
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
-    runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
-    container:
-      image: debian:12
-      # Each part is built in a Debian of its own.
-      options: --privileged
-    steps:
-      - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
-      - run: git config --global --add safe.directory "$PWD"
-      - run: scripts/release
-      - uses: actions/upload-artifact@v4
-        with:
-          name: ${{ matrix.runner }}
-          path: packages/*/
-          if-no-files-found: error
+    uses: ./.github/workflows/suite.yml
+    with:
+      command: scripts/test --release packages image
+      minutes: 120
+      runner: ${{ matrix.runner }}
+      keep-packages: true
   publish:
-    needs: [test, nightly, build]
+    needs: [test, nightly, suites, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -9,11 +9,17 @@ on:
       minutes:
         type: number
         required: true
+      runner:
+        type: string
+        default: ubuntu-24.04
+      keep-packages:
+        type: boolean
+        default: false
 permissions:
   contents: read
 jobs:
   run:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.runner }}
     timeout-minutes: ${{ inputs.minutes }}
     container:
       image: debian:12
@@ -32,6 +38,12 @@ jobs:
       - run: apt-get -qq install --no-install-recommends curl bzip2
       - uses: mamba-org/setup-micromamba@v2
       - run: ${{ inputs.command }}
+      - if: inputs.keep-packages
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ inputs.runner }}
+          path: packages/*/
+          if-no-files-found: error
       # Also of a green run, which may have had a flaky test.
       - if: always()
         run: echo "NAME=$(printf %s "$COMMAND" | tr -cs '[:lower:]' -)" >>"$GITHUB_ENV"
@@ -40,6 +52,6 @@ jobs:
       - if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ env.NAME }}-${{ github.run_attempt }}
+          name: logs-${{ env.NAME }}-${{ inputs.runner }}-${{ github.run_attempt }}
           path: /tmp/postoffice-test.*
           retention-days: 14

@@ -20,7 +20,7 @@ def listens(port):
 
 def why_not():
     if "POSTOFFICE_SLOW" not in os.environ:
-        return "takes minutes: scripts/test --slow"
+        return "takes minutes: scripts/test --release"
     if os.geteuid() != 0 or shutil.which("debootstrap") is None:
         return "needs root and debootstrap"
     for port in (4000, 8000):

@@ -13,7 +13,7 @@ MARKS = {
     "nightly": "it computes too long for each change, and no promise relies on it alone",
     "solo": "it disturbs other tests, or they disturb it, so it runs after them",
     "libraries": "it must pass with every version of the libraries",
-    "own_suite": "a slow suite of its own runs it",
+    "own_suite": "a suite of --release runs it, so the night's run with the slow tests does not",
     "release_only": "not for a sanitized program",
     "on_disk": "its nodes have the real disk and segments of the default size",
     "large_entries": "its nodes have segments of the default size, which also limits an entry",
@@ -24,7 +24,7 @@ MARKS = {
 # The sanitized program goes the same ways in shorter tests.
 release_only = pytest.mark.release_only("long")
 slow = pytest.mark.skipif(
-    "POSTOFFICE_SLOW" not in os.environ, reason="takes minutes: scripts/test --slow"
+    "POSTOFFICE_SLOW" not in os.environ, reason="takes minutes: scripts/test --nightly"
 )
 
 

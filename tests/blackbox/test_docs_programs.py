@@ -12,7 +12,7 @@ from node import ROOT, wait_until
 from sandbox import why_not
 
 pytestmark = [
-    pytest.mark.skipif("POSTOFFICE_SLOW" not in os.environ, reason="scripts/test --slow"),
+    pytest.mark.skipif("POSTOFFICE_SLOW" not in os.environ, reason="scripts/test --nightly"),
     pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
 ]
 

@@ -1,7 +1,7 @@
 """A node is killed before its N-th step on disk, for every N, and the next start finishes
 or undoes what it did. tests/unit/offline does the same to `restore` and `recover`.
 
-All steps take minutes, so only `scripts/test --slow` tries them all. Other runs try a few."""
+All steps take minutes, so only `scripts/test --nightly` tries them all. Other runs try a few."""
 
 import itertools
 import os

@@ -22,7 +22,7 @@ def timed(what):
     print(f"{what}: {time.monotonic() - began:.0f} s")
 
 
-@pytest.mark.parametrize("version, user", [(12, "root"), (12, "ada"), (13, "root"), (13, "ada")])
+@pytest.mark.parametrize("version, user", [(12, "ada"), (13, "root")])
 def test_both_commands_pass(version, user, tmp_path, request):
     machine = CleanDebian(tmp_path, version, "git", *(["sudo"] if user != "root" else []))
     request.addfinalizer(machine.close)

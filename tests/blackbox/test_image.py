@@ -1,13 +1,10 @@
 """The container image: built by buildah without a registry, and run as a kubelet would
-run it, in namespaces, without capabilities, on a root that cannot be written. The one for
-arm64 is built and run by an emulated processor."""
+run it, in namespaces, without capabilities, on a root that cannot be written."""
 
-import contextlib
 import json
 import os
 import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -22,12 +19,10 @@ mount --bind /proc proc && mount --rbind /dev dev && mount --bind "$1" data &&
 mount -o remount,bind,ro . && root=$0 && shift && exec "$@"
 """
 LIMIT = 50_000_000  # Bytes; what is linked, and nothing beside it.
-FORMATS = Path("/proc/sys/fs/binfmt_misc")
-ARM = Path("/usr/lib/binfmt.d/qemu-aarch64.conf")
 
 pytestmark = [
     pytest.mark.skipif(
-        "POSTOFFICE_SLOW" not in os.environ, reason="takes minutes: scripts/test --slow"
+        "POSTOFFICE_SLOW" not in os.environ, reason="takes minutes: scripts/test --release"
     ),
     *(
         pytest.mark.skipif(shutil.which(name) is None, reason=f"{name} is not installed")
@@ -54,56 +49,23 @@ class Buildah:
         return done.stdout.strip()
 
 
-@contextlib.contextmanager
-def emulated():
-    """Has the kernel run arm64 programs by qemu, as long as this lasts."""
-    name = "qemu-aarch64"
-    if not ARM.exists():
-        pytest.skip("qemu-user-static is not installed")
-    mounted = not (FORMATS / "register").exists()
-    if mounted:
-        run("mount", "-t", "binfmt_misc", "binfmt_misc", str(FORMATS))
-    registered = not (FORMATS / name).exists()
-    if registered:
-        (FORMATS / "register").write_bytes(ARM.read_bytes().strip())
-    try:
-        yield
-    finally:
-        if registered:
-            (FORMATS / name).write_text("-1")
-        if mounted:
-            run("umount", str(FORMATS))
-
-
-@pytest.fixture(scope="module", params=["amd64", "arm64"])
-def architecture(request):
-    with contextlib.ExitStack() as stack:
-        if request.param != run("dpkg", "--print-architecture").strip():
-            if request.param != "arm64":
-                pytest.skip("only arm64 is emulated")
-            stack.enter_context(emulated())
-        yield request.param
-
-
 @pytest.fixture(scope="module")
-def image(architecture, tmp_path_factory):
+def image(tmp_path_factory):
     """The built image's configuration and its files."""
     folder = tmp_path_factory.mktemp("image")
     buildah = Buildah(folder)
     subprocess.run(
-        [ROOT / "scripts/debian", "create", "13", folder / "base", f"--arch={architecture}"],
+        [ROOT / "scripts/debian", "create", "13", folder / "base"],
         check=True, capture_output=True, timeout=1800,
     )  # fmt: skip
     run("tar", "-C", str(folder / "base"), "-cf", str(folder / "base.tar"), ".")
-    base = buildah("from", f"--arch={architecture}", "scratch")
+    base = buildah("from", "scratch")
     buildah("add", base, folder / "base.tar", "/")
-    # qemu's own processor authenticates pointers, which slows the compiler down.
-    buildah("config", "--env=QEMU_CPU=cortex-a72", base)
     buildah("commit", base, BASE)
     source = folder / "source"
     run("git", "clone", "--quiet", str(ROOT), str(source))
     buildah(
-        "bud", f"--arch={architecture}", "--isolation=chroot", "--pull-never",
+        "bud", "--isolation=chroot", "--pull-never",
         "--format=oci", "--tag=localhost/postoffice:test", source,
     )  # fmt: skip
     made = buildah("from", "--pull-never", "localhost/postoffice:test")
@@ -127,7 +89,6 @@ class Container(Node):
             "ip", "netns", "exec", network.namespace(1), "unshare", "--mount",
             "sh", "-c", ENTER, self._root, str(self.directory),
             "env", "-i", *configuration["Env"],
-            "POSTOFFICE_MAX_STORE_BYTES=256MiB",  # qemu cannot reserve 64 GiB.
             *(f"{name}={value}" for name, value in more.items()),
             "/usr/bin/setpriv", "--no-new-privs",
             "/usr/sbin/chroot", f"--userspec={user}:{group}", "--groups=", self._root,

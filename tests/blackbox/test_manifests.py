@@ -14,6 +14,7 @@ TOOLS = os.environ.get("POSTOFFICE_KUBERNETES_TOOLS", "")
 pytestmark = [
     pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scripts/test --all"),
     pytest.mark.own_suite,
+    pytest.mark.release_only("it tests manifests"),
 ]
 
 DEPLOY = ROOT / "deploy"
@@ -236,7 +237,7 @@ def test_the_values_of_the_chart(tmp_path):
     assert objects["Service", "postoffice"]["spec"]["type"] == "LoadBalancer"
 
 
-@pytest.mark.skipif("POSTOFFICE_MANIFESTS" not in os.environ, reason="scripts/test --slow")
+@pytest.mark.skipif("POSTOFFICE_MANIFESTS" not in os.environ, reason="scripts/test --release")
 def test_fields_are_known_and_of_their_types(tmp_path):
     objects = [*kustomize(tmp_path, ALL).values(), *helm(tmp_path, "events", **EVERYTHING).values()]
     done = subprocess.run(

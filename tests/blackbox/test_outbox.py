@@ -202,7 +202,7 @@ def sender(language, folder):
 @pytest.mark.parametrize("language", PROGRAMS)
 def test_samples_store_messages_once_while_the_leader_is_killed(new_cluster, language, tmp_path):
     if not shutil.which(PROGRAMS[language]):
-        pytest.skip("needs Go: scripts/test --slow")
+        pytest.skip("needs Go: scripts/test --nightly")
     command = sender(language, tmp_path)
     cluster = new_cluster()
     leader = cluster.wait_leader()

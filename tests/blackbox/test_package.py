@@ -28,7 +28,7 @@ http.server.HTTPServer(("", 8000), Receiver).serve_forever()
 
 def why_not():
     if RELEASE is None:
-        return "needs the Debian package: scripts/test --slow"
+        return "needs the Debian package: scripts/test --release"
     if os.geteuid() != 0:
         return "needs root, to start a Debian of its own"
     if shutil.which("debootstrap") is None:

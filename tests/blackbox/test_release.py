@@ -18,7 +18,7 @@ from test_https_targets import Secure
 
 RELEASE = Path(os.environ.get("POSTOFFICE_RELEASE", ""))
 pytestmark = [
-    pytest.mark.skipif("POSTOFFICE_RELEASE" not in os.environ, reason="scripts/test --slow"),
+    pytest.mark.skipif("POSTOFFICE_RELEASE" not in os.environ, reason="scripts/test --release"),
     pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
     pytest.mark.own_suite,
 ]

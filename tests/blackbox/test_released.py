@@ -1,7 +1,7 @@
 """Data and members of the released programs, opened and joined by today's.
 
 The tests that need those programs themselves run when POSTOFFICE_RELEASED names their
-folder: `scripts/test --slow` builds them from git.
+folder: `scripts/test --release` builds them from git.
 """
 
 import json
@@ -26,7 +26,7 @@ pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk]
 
 FOLDER = os.environ.get("POSTOFFICE_RELEASED")
 needs_released = pytest.mark.skipif(
-    FOLDER is None, reason="needs the released programs: scripts/test --slow"
+    FOLDER is None, reason="needs the released programs: scripts/test --release"
 )
 BEFORE_0_4 = VERSIONS[: VERSIONS.index("0.4.0")]
 

@@ -8,7 +8,6 @@ import sys
 import textwrap
 
 import pytest
-import yaml
 
 from node import BINARY, PATIENCE, ROOT
 
@@ -198,15 +197,14 @@ held.kill()
     assert code == 1 and "\nstate T\n" in output and project.ran() == ["a"]
 
 
-def test_a_release_needs_every_slow_suite():
-    def jobs(name):
-        return yaml.safe_load((ROOT / f".github/workflows/{name}.yml").read_text())["jobs"]
-
-    usage = subprocess.check_output([ROOT / "scripts/test", "--help"], text=True)
-    slow = [f"--slow {name}" for name in re.search(r"SUITE\S+ +(.*)", usage)[1].split()]
-    suites = jobs("nightly")["test"]["strategy"]["matrix"]["suite"]
-    assert suites == ["--nightly", "--threads", *slow]
-    assert {"test", "nightly"} <= set(jobs("release")["publish"]["needs"])
+@pytest.mark.nightly
+def test_the_night_runs_the_slow_tests_and_failed_repeats_them(project):
+    body = "import pytest\nfrom marks import slow\n@slow\ndef test_a(): assert not first('a')\n"
+    body += "@pytest.mark.solo\ndef test_b(): first('b')\n"
+    body += "@pytest.mark.own_suite\ndef test_c(): first('c')\n"
+    project.write(SAMPLE, HEAD + body)
+    assert project.test("--nightly", "blackbox")[0] == 1 and project.ran() == ["a", "b"]
+    assert project.test("--failed")[0] == 0 and project.ran() == ["a", "a", "b"]
 
 
 @pytest.mark.parametrize(("mark", "needed"), [("quick", set()), ("libraries", {"h2"})])

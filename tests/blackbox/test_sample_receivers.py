@@ -47,7 +47,7 @@ def listens(port):
 @pytest.fixture(params=PROGRAMS)
 def source(request):
     if not shutil.which(PROGRAMS[request.param]):
-        pytest.skip("needs Go and PHP: scripts/test --slow")
+        pytest.skip("needs Go and PHP: scripts/test --nightly")
     return SAMPLES / f"receiver.{request.param}"
 
 

@@ -31,7 +31,7 @@ from test_cluster_tls import tls_flags
 from weather_shops import TOPIC, Shops
 from weather_targets import KINDS, Targets
 
-pytestmark = [pytest.mark.own_suite, pytest.mark.sanitize, pytest.mark.cluster, pytest.mark.long]
+pytestmark = [pytest.mark.sanitize, pytest.mark.cluster, pytest.mark.long]
 
 ROUTER = 4  # Its host in the nodes' network.
 WEATHERS = (*FAULTS, "is thin", "delays DNS", "is clear")

@@ -1,4 +1,4 @@
-"""An operator's life on a real Kubernetes (`scripts/test --kubernetes`), with the commands of
+"""An operator's life on a real Kubernetes (`scripts/test --release`), with the commands of
 docs/kubernetes.md as they stand, while a client publishes and a target counts.
 
 What must never happen is asserted: a message that is lost, one that comes twice without the
@@ -31,7 +31,8 @@ MANUAL = (ROOT / "docs/kubernetes.md").read_text()
 COMPONENTS = "../postoffice/deploy/kubernetes/components"
 THIS_MACHINE = "10.77.0.11"
 PATIENCE = 600
-RELEASED = "92721136"
+# The commit of the last release.
+RELEASED = re.findall(r"(?m)^build \d\S+ (\w+)$", (ROOT / "scripts/released").read_text())[-1]
 
 
 def blocks(heading, kind="sh"):
@@ -366,10 +367,10 @@ def test_settings_change(new_operator):
 
 def test_the_released_version_is_upgraded(new_operator):
     operator = new_operator()
-    with operator.step("first start of 0.4.0, with its manifests"):
+    with operator.step("first start of the last release, with its manifests"):
         operator.run(f"git -C ../postoffice archive {RELEASED} deploy/kubernetes | tar -x")
         current = operator.own
-        image = {**current["images"][0], "newTag": "0.4.0"}
+        image = {**current["images"][0], "newTag": "released"}
         operator.own = {"resources": ["deploy/kubernetes/base"], "images": [image]}
         operator.write()
         operator.run(blocks("Install")[0])

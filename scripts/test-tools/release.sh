@@ -1,7 +1,5 @@
 #!/bin/bash
-# The suites of `scripts/test --slow` and `--kubernetes`. They need Debian 12 and root.
-
-slow_suites=(analyzer builds blackbox weather released manifests newest release image machines)
+# The suites of `scripts/test --release`.
 
 # Prints the folder that has these packages of conda-forge.
 from_conda() { # $1: a name for it, then the packages
@@ -9,34 +7,41 @@ from_conda() { # $1: a name for it, then the packages
     micromamba create -q -y -p "$folder" -c conda-forge "${@:2}" >&2 && echo "$folder"
 }
 
-slow_analyzer() {
-    step "linters with the static analyzer" scripts/lint
+# Without ctest, whose time limit is for the default number of seeds.
+many_seeds_of_the_laws() {
+    build release delivery_test_laws &&
+        POSTOFFICE_SEEDS=1-10000 build-release/tests/delivery_test_laws
 }
 
-plain_build() { cmake -B build && cmake --build build -j "$(nproc)"; }
-
-# The other suites compile the other presets.
-slow_builds() {
-    step "build debug" build debug
-    step "build without a preset" plain_build
+suite_laws() {
+    step "the laws of delivery with 10,000 seeds" many_seeds_of_the_laws
 }
 
-slow_blackbox() {
-    tests "black box with the slow tests" black_box release 4 -m "not own_suite" tests/blackbox
+suite_fuzz() {
+    step "fuzzing" scripts/fuzz all 120
 }
 
-slow_weather() {
-    POSTOFFICE_WEATHER=${POSTOFFICE_WEATHER:-1-24} tests "many seeds of the weather" \
-        black_box release 4 tests/blackbox/test_weather.py
+suite_threads() {
+    # ThreadSanitizer slows nodes down, so they get the patient surroundings of the gate.
+    unset POSTOFFICE_TEST_DEFAULTS
+    [ -n "${POSTOFFICE_TEST_DATA:-}" ] || data_in_memory
+    # A node that cannot go on exits without joining its threads.
+    export TSAN_OPTIONS=suppressions=$PWD/tests/tsan.supp:report_thread_leaks=0
+    step "build tsan" build tsan || return
+    tests "unit tests on tsan" unit_tests tsan 2 -LE simulation
+    tests "black box on tsan" black_box tsan 2 -m sanitize tests/blackbox
 }
 
 beside_released() {
+    local -a files
+    mapfile -t files < <(grep -lw needs_released tests/blackbox/test_*.py)
     POSTOFFICE_RELEASED=$(scripts/released) || return
     export POSTOFFICE_RELEASED
-    black_box release 1 tests/blackbox/test_{released,link_released,aged_data}.py
+    black_box release 1 "${files[@]}"
 }
 
-slow_released() {
+suite_released() {
+    build_program || return
     tests "the released programs beside today's" beside_released
 }
 
@@ -58,7 +63,8 @@ check_workflows() {
         "$tools/bin/docker-compose" config --quiet
 }
 
-slow_manifests() {
+suite_manifests() {
+    build_program || return
     tests "the manifests for Kubernetes" check_manifests
     step "the workflows and compose.yaml" check_workflows
 }
@@ -77,7 +83,7 @@ build_newest() {
         ninja -C build-newest -j "$(nproc)" postoffice
 }
 
-slow_newest() {
+suite_newest() {
     step "build with the newest compiler and libraries" build_newest || return
     tests "black box with the newest libraries" black_box newest 4 -m libraries tests/blackbox
 }
@@ -89,48 +95,40 @@ check_release() {
         black_box release 1 tests/blackbox/test_{release,package}.py
 }
 
-slow_release() {
+suite_packages() {
+    export POSTOFFICE_SLOW=yes
+    build_program || return
     tests "the archive, the packages and the image of a release" check_release
 }
 
-slow_image() {
-    tests "the Dockerfile on both architectures" black_box release 1 tests/blackbox/test_image.py
+suite_image() {
+    export POSTOFFICE_SLOW=yes
+    build_program || return
+    tests "the image that the Dockerfile builds" black_box release 1 tests/blackbox/test_image.py
 }
 
-slow_machines() {
+suite_machines() {
+    export POSTOFFICE_SLOW=yes
+    build_program || return
     tests "both commands on clean machines" \
         black_box release 1 -rP tests/blackbox/test_fresh_machine.py
 }
 
-slow() { # $@: the suites; none: all
-    local suite
-    [ $# -gt 0 ] || set -- "${slow_suites[@]}"
-    for suite in "$@"; do
-        [[ " ${slow_suites[*]} " == *" $suite "* ]] || refuse "there is no slow suite '$suite'"
-    done
-    export POSTOFFICE_SLOW=yes POSTOFFICE_TEST_DEFAULTS=yes
-    begin slow
-    step "build release" build release postoffice || return
-    for suite in "$@"; do
-        "slow_$suite"
-    done
-}
-
 # shellcheck disable=SC2154 # $logs and $report are those of steps.sh.
 operators_life() {
-    local cluster=tests/kubernetes/cluster released
-    released=$(scripts/released) && git show 92721136:Dockerfile >"$logs/Dockerfile" &&
+    local cluster=tests/kubernetes/cluster released version commit
+    read -r _ version commit < <(grep '^build [0-9]' scripts/released | tail -n 1)
+    released=$(scripts/released) && git show "$commit:Dockerfile" >"$logs/Dockerfile" &&
         $cluster image build-release/postoffice Dockerfile 0.5.0 &&
-        $cluster image "$released/0.4.0/postoffice" "$logs/Dockerfile" 0.4.0 &&
+        $cluster image "$released/$version/postoffice" "$logs/Dockerfile" released &&
         POSTOFFICE_BINARY=$PWD/build-release/postoffice $cluster run /usr/bin/python3 \
             -m pytest -qs -p no:cacheprovider --junitxml="$report.xml" \
             tests/kubernetes/test_life.py
 }
 
-real_kubernetes() {
-    begin all
+suite_kubernetes() {
     step "programs of Kubernetes" tests/kubernetes/tools cluster || return
-    step "build release" build release postoffice || return
+    build_program || return
     trap 'tests/kubernetes/cluster down' EXIT
     step "a cluster of three machines" tests/kubernetes/cluster up &&
         tests "an operator's life" operators_life

@@ -1,0 +1,34 @@
+#!/bin/bash
+# The suites of `scripts/test --nightly`.
+
+suite_simulation() {
+    step "build release" build release sim storage_test_twists || return
+    # Not every seed finds each broken rule.
+    (unset POSTOFFICE_SEED && tests "rules off, the rare ones" unit_tests release 2 -L simulation -L heavy)
+    step "new seeds on release" simulate release --seeds 1000 --from "$POSTOFFICE_SEED"
+}
+
+suite_blackbox() {
+    export POSTOFFICE_SLOW=yes
+    step "build lto" build lto postoffice || return
+    tests "black box on lto" black_box lto 8 -m "not solo and not own_suite" tests/blackbox
+    tests "solo black box on lto" black_box lto 3 -m "solo and not own_suite" tests/blackbox
+}
+
+suite_asan() {
+    step "build asan" build asan || return
+    tests "unit tests on asan" unit_tests asan 6 -LE simulation
+    tests "black box on asan" black_box asan 8 -m "not solo" tests/blackbox
+    tests "solo black box on asan" black_box asan 3 -m solo tests/blackbox
+}
+
+suite_delays() {
+    step "build lto" build lto postoffice || return
+    step "the benchmark of delays" scripts/bench delays --binary build-lto/postoffice
+}
+
+suite_browser() {
+    build_program || return
+    tests "web admin without a browser" node_tests 'ui/tests/*.test.mjs'
+    browser_tests
+}
