@@ -157,8 +157,6 @@ enum {
     /* Links that a centre keeps marks of, eight for each token. A mark has some 400 bytes, and at
      * most 16 KiB; all are in memory. */
     BOUND_LINKS = 65536,
-    /* The last of them, which no token gets that has as many: it cannot lock the others out. */
-    BOUND_LINKS_RESERVED = 4096,
     BOUND_LINKS_OLD = 4096, /* Below FEATURE_LEVEL_MANY_SITES. */
     /* Links that one message passes: each adds a name and eight bytes to it. */
     BOUND_LINK_HOPS = 16,

@@ -69,8 +69,7 @@ static const char *tell_full(struct service *service, const struct link_arrival 
         notices_links_full(service->parts.notices, topic_id, centre->now_ms);
     }
     return centre->level >= FEATURE_LEVEL_MANY_SITES
-               ? "The centre has 65536 links, or nearly so and too many of this token: forget "
-                 "closed sites there."
+               ? "The centre has 65536 links: forget closed sites there."
                : "The centre has 4096 links, and takes no more below feature level 6.";
 }
 
@@ -93,7 +92,7 @@ static void judge(struct service *service, uint64_t ticket, uint32_t topic_id,
         detail = tell_full(service, arrival, topic_id, &centre);
     if (rc == 0)
         rc = service_publish_check(service, commands.length, &detail);
-    if (rc == 0 && !link_turns_begin(&service->link_turns, book, &key, &arrival->head, ticket)) {
+    if (rc == 0 && !link_turns_begin(&service->link_turns, &key, &arrival->head, ticket)) {
         rc = ERR_BUSY;
         detail = came_first;
     }
@@ -149,7 +148,6 @@ static const struct topic *check(struct service *service, uint64_t ticket,
 /* A copy of a request, while the store is searched for its messages. */
 struct echoes {
     struct link_arrival arrival;
-    uint32_t topic_id;
     uint64_t place;
     struct link_line lines[];
 };
@@ -157,8 +155,7 @@ struct echoes {
 static int run_echoes(struct service_read *read, struct view *view, struct error *error)
 {
     struct echoes *echoes = read->data;
-    return query_link_echoes(view, echoes->topic_id, echoes->place, echoes->lines,
-                             echoes->arrival.count, error);
+    return query_link_echoes(view, echoes->place, echoes->lines, echoes->arrival.count, error);
 }
 
 static bool on_echoes(struct service_read *read)
@@ -183,12 +180,12 @@ static void keep_line(struct link_line *line, struct arena *arena)
     (void)message_provenance(&line->message, &line->provenance);
 }
 
-static void find_echoes(struct service *service, uint64_t ticket, uint32_t topic_id,
+static void find_echoes(struct service *service, uint64_t ticket,
                         const struct link_arrival *arrival)
 {
     struct service_read *read = service_read_new(service, ticket, run_echoes);
     struct echoes *echoes = memory_new(sizeof *echoes + arrival->count * sizeof *echoes->lines);
-    *echoes = (struct echoes){*arrival, topic_id, own_place(service, arrival)};
+    *echoes = (struct echoes){*arrival, own_place(service, arrival)};
     echoes->arrival.lines = echoes->lines;
     echoes->arrival.topic = arena_copy(&read->kept, arrival->topic);
     echoes->arrival.site = arena_copy(&read->kept, arrival->site);
@@ -220,7 +217,7 @@ void service_link_take(void *context, uint64_t ticket, const struct link_arrival
     if (arrival->head.test)
         answer_unstored(service, ticket, false);
     else if (has_echoes(arrival, own_place(service, arrival)))
-        find_echoes(service, ticket, topic->id, arrival);
+        find_echoes(service, ticket, arrival);
     else
         judge(service, ticket, topic->id, arrival);
 }

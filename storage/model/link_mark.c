@@ -92,12 +92,6 @@ static struct slice prints_newest(const struct encoder *prints)
                        : slice_of(prints->data + prints->length - length, length);
 }
 
-bool link_mark_has(const struct link_mark *mark, uint64_t fingerprint)
-{
-    return prints_find(mark->ordered, fingerprint, &(size_t){0}) ||
-           prints_find(mark->again, fingerprint, &(size_t){0});
-}
-
 /* ---- What the centre may have had ---- */
 
 static void raise_to(uint64_t *value, uint64_t least)

@@ -13,7 +13,7 @@
  *   - is neither above the highest position, nor younger than the youngest message, that this link or
  *     another one of the site's topic has brought;
  *   - is older than the centre's restore, and may have come by another link;
- *   - is in doubt, and the mark is younger than it may be;
+ *   - is in doubt, and the link or a restore of the centre is older than the mark;
  *   - is replayed, or is retried by hand and in doubt.
  *
  * A request that is behind its mark is refused at first, and only a site that gets the answer insists
@@ -68,7 +68,7 @@ struct link_mark {
     struct slice again;
     /* The rest is stored from FEATURE_LEVEL_ORIGINS on. */
     bool is_whole;           /* It is. */
-    bool replaced;           /* The link has gone on under another name. */
+    bool replaced;           /* Version 0.5.0 has hidden it until its next request. */
     uint64_t installation;   /* The site's id space. */
     uint64_t published_ms;   /* Of the youngest message; UINT64_MAX: not known. */
     struct link_past before; /* What has come in other ways than in this link's order. */
@@ -79,7 +79,6 @@ int link_mark_decode(struct slice content, struct link_mark *ret_mark);
 
 /* Returns all that has come by this link, or before it. */
 struct link_past link_mark_past(const struct link_mark *mark);
-bool link_mark_has(const struct link_mark *mark, uint64_t fingerprint);
 
 /* Returns when a link or site has missed five beats, counted from `since_ms` at the earliest. */
 static inline uint64_t link_silent_ms(uint64_t contact_ms, uint32_t beat_seconds, uint64_t since_ms)

@@ -48,7 +48,7 @@ struct link_line {
     struct message message;
     struct provenance provenance;
     uint64_t fingerprint; /* It is the same each time that the site repeats the line. */
-    /* It seems to have left the centre's topic, but it was a copy's (storage/query/link_echo.h). */
+    /* It has left the centre's topic or a copy of it, and is not there (storage/query/link_echo.h). */
     bool is_foreign;
 };
 

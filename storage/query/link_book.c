@@ -7,11 +7,6 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-enum {
-    ABANDONED_MS = 7 * 24 * 3600 * 1000, /* Longer than an outage of a site that shares a token. */
-    ABANDONED_TRIES = 8,                 /* Each one searches all marks of its topic. */
-};
-
 /* ---- The marks ---- */
 
 static bool is_before(const struct link_key *a, const struct link_key *b)
@@ -139,50 +134,6 @@ void link_book_close(struct link_book *book)
 {
     drop(book, (struct link_range){book->marks, book->count});
     free(book->marks);
-}
-
-static bool was_installed_anew(const struct link_book *book, const struct link_mark *mark)
-{
-    struct link_range range = link_book_of_topic(book, mark->key.topic_id);
-    for (size_t i = 0; i < range.count; i++) {
-        const struct link_mark *other = range.marks[i];
-        if (other->created_ms >= mark->contact_ms && other->installation != mark->installation &&
-            slice_equal(other->site, mark->site))
-            return true;
-    }
-    return false;
-}
-
-/* Looks for a mark from before its site was restored or installed anew. Each time it tries others. */
-static const struct link_mark *find_abandoned(const struct link_book *book, uint64_t now_ms)
-{
-    for (size_t i = 0, tries = 0; i < book->count && tries < ABANDONED_TRIES; i++) {
-        const struct link_mark *mark = book->marks[(now_ms + i) % book->count];
-        if (link_silent_ms(mark->contact_ms, mark->beat_seconds, 0) + ABANDONED_MS >= now_ms)
-            continue;
-        if (was_installed_anew(book, mark))
-            return mark;
-        tries++;
-    }
-    return NULL;
-}
-
-static bool succeeds(const struct link_mark *next, const struct link_mark *mark)
-{
-    return next->key.topic_id == mark->key.topic_id && next->key.id_space == mark->key.id_space &&
-           next->site_topic_id == mark->site_topic_id && next->created_ms >= mark->contact_ms;
-}
-
-const struct link_mark *link_book_spare(const struct link_book *book, uint64_t now_ms)
-{
-    for (size_t i = 0; i < book->count; i++) {
-        const struct link_mark *mark = book->marks[i];
-        bool was_made_again = i + 1 < book->count && succeeds(book->marks[i + 1], mark);
-        if ((mark->replaced || was_made_again) &&
-            link_silent_ms(mark->contact_ms, mark->beat_seconds, 0) < now_ms)
-            return mark;
-    }
-    return find_abandoned(book, now_ms);
 }
 
 /* ---- The list ---- */

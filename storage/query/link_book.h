@@ -40,7 +40,5 @@ struct link_range link_book_of_space(const struct link_book *book, uint32_t topi
  * are neighbours. Silence counts from `since_ms` at the earliest. */
 uint32_t link_book_list(const struct link_book *book, uint64_t since_ms, struct arena *arena,
                         struct link_view **ret_links);
-/* Returns a mark whose link has gone on with another one, or NULL. */
-const struct link_mark *link_book_spare(const struct link_book *book, uint64_t now_ms);
 
 #endif

@@ -235,19 +235,22 @@ def test_a_publisher_made_again_skips_nothing_that_its_filter_had_left_out(
     ]
 
 
-def test_a_renewed_token_continues_the_link(site, centre, line, topic, linked):
+@pytest.mark.parametrize("suffix", ["", "-2"], ids=["same name", "another name"])
+def test_a_renewed_token_continues_the_link(site, centre, line, topic, linked, suffix):
+    site.wait_state(site.publish("before", topic)["id"], "delivered")
     line.loses_all = True
     site.publish("in doubt", topic)
-    wait_until(line.storing, "the centre has it")
+    wait_until(lambda: len(line.storing()) == 2, "the centre has it")
     assert centre.delete(f"/api/tokens/{topic}").status == 204
     line.loses_all = False
     last = site.publish("waits", topic)["id"]
     wait_until(lambda: last_error(site, linked)["status"] == 401, "the token is refused")
-    renewed = {"bearer_token": token(centre, f"{topic}-2", topic)}
+    renewed = {"bearer_token": token(centre, topic + suffix, topic)}
     assert site.request("PATCH", f"/api/publishers/{linked}", renewed).status == 200
     assert site.wait_state(last, "delivered")["deliveries"][0]["attempts"] == 1
-    assert stored(centre, topic) == ["in doubt", "waits"]
-    assert [each["site"] for each in links(centre, topic)] == [f"{topic}-2"]
+    again = [["in doubt"]] if suffix else []
+    assert stored(centre, topic) == ["before", "in doubt", *again, "waits"]
+    assert {each["site"] for each in links(centre, topic)} == {topic, topic + suffix}
 
 
 def test_a_full_centre_makes_the_site_wait(site, centre, line, topic, secret):

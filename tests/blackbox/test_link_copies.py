@@ -108,6 +108,29 @@ def test_a_copy_further_up_a_chain_skips_only_its_own_messages(shop, centre, new
     assert stored(one, SALES) == ["of one", ["of the other"]]
 
 
+def test_a_copy_stores_the_messages_of_another_whose_ids_it_has_removed(shop, centre, new_node):
+    one, other = copies_of(shop, new_node, 2)
+    other.publish_many(["removed"] * 3, SALES)
+    expire(other, left=0)
+    sell(one, link(one, centre.url, SALES), 1, 2)
+    centre.wait_backlog(link(centre, other.url, SALES))
+    assert booked(other, SALES) == [1, 2]
+
+
+def test_new_shops_have_nothing_marked_whenever_they_first_get_through(shop, line, new_node):
+    centre = guard(line.centre)
+    copies = copies_of(shop, new_node, 2)
+    for copy in copies:
+        copy.publish_many([1, 2], SALES)
+    for number, copy in enumerate(reversed(copies)):
+        line.reply = Reply(502)
+        publisher = link(copy, line.base, SALES, bearer_token=token(centre, f"{number}"), **QUICK)
+        wait_until(lambda: copy.publisher_state(publisher)["last_error"], "a request is in doubt")
+        line.reply = None
+        copy.wait_backlog(publisher)
+    assert stored(centre, SALES) == [1, 2] * 2
+
+
 def test_two_links_of_a_topic_to_one_centre_book_each_sale_once(shop, centre, line):
     first = link(shop, centre.url, SALES)
     sell(shop, first, 0, 1)

@@ -242,20 +242,6 @@ def test_a_request_that_finds_its_topic_full_is_a_contact(site, centre, line, to
     assert stored(centre, topic) == []
 
 
-def test_a_new_token_that_finds_its_topic_full_stays_listed(site, centre, topic, linker):
-    publisher = linker()
-    site.wait_state(site.publish(1, topic)["id"], "delivered")
-    assert site.post(f"/api/publishers/{publisher}/pause").status == 200
-    site.publish(SCAN, topic)
-    change = {"max_backlog_bytes": 1, "when_full": "refuse"}
-    assert centre.request("PATCH", f"/api/topics/{topic}", change).status == 200
-    change = {"bearer_token": token(centre, f"{topic}-2")}
-    assert site.request("PATCH", f"/api/publishers/{publisher}", change).status == 200
-    assert site.post(f"/api/publishers/{publisher}/resume").status == 200
-    wait_until(lambda: site.publisher_state(publisher)["last_error"], "it is refused")
-    assert [(each["site"], each["stored"]) for each in links(centre, topic)] == [(f"{topic}-2", 1)]
-
-
 # ---- Many sites ----
 
 

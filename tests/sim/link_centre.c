@@ -59,7 +59,7 @@ static void judge(struct node *node, uint32_t topic_id, const struct link_arriva
     struct encoder commands = {0};
     if (link_intake(book, &key, arrival, &centre, &commands) != 0) {
         answer(node, number, 409, (struct link_answer){.behind = true});
-    } else if (!link_turns_begin(&node->link_turns, book, &key, &arrival->head, token)) {
+    } else if (!link_turns_begin(&node->link_turns, &key, &arrival->head, token)) {
         answer(node, number, 429, (struct link_answer){0});
     } else {
         proposer_add(node->proposer, encoder_slice(&commands), on_applied, node, token);

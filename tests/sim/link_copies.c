@@ -4,7 +4,9 @@
  *
  *   - two messages never share an origin id, and one message never has two;
  *   - a message counts as delivered only if the centre has stored it;
- *   - what a site brings again, by whichever link, is skipped or marked. */
+ *   - what a site brings again under one name, by whichever link, is skipped or marked;
+ *   - nothing is marked for a site that has had one link and one name, and was never set back,
+ *     whatever its copies do under other names. */
 #include "link.h"
 
 #include "base/memory.h"
@@ -31,7 +33,7 @@ struct sale {
     char payload[8];
     uint64_t origin_space; /* 0: it is not stored yet. */
     uint64_t id;
-    uint32_t brought_by; /* A bit for each site. */
+    uint32_t brought_by; /* A bit for each name of a token. */
 };
 
 struct route {
@@ -74,6 +76,7 @@ struct copies {
     struct site sites[SITES_MAX];
     uint32_t site_count;
     uint32_t tokens[SITES_MAX]; /* By owner. Earlier ones are revoked. */
+    uint32_t disturbed;         /* A bit for each token whose site has a reason for marks. */
     struct sale sales[SALES_MAX];
     uint32_t sale_count;
     uint32_t changes;
@@ -93,7 +96,7 @@ struct packet {
 static void check_sale(struct copies *copies, const struct request *request, struct sale *sale,
                        const struct provenance *from)
 {
-    uint32_t site = 1u << copies->sites[request->site].owner;
+    uint32_t site = 1u << request->token;
     for (const struct sale *other = copies->sales; other < copies->sales + copies->sale_count;
          other++)
         if (other != sale && other->origin_space == from->id_space && other->id == from->id)
@@ -103,6 +106,9 @@ static void check_sale(struct copies *copies, const struct request *request, str
         oracle_violate(&copies->centre, "message %lu has two origin ids", (unsigned long)from->id);
     if ((sale->brought_by & site) != 0 && !from->maybe_duplicate)
         oracle_violate(&copies->centre, "site %u: message %lu is stored once more, unmarked",
+                       request->site, (unsigned long)from->id);
+    if ((copies->disturbed & site) == 0 && from->maybe_duplicate)
+        oracle_violate(&copies->centre, "site %u: message %lu is marked without a reason",
                        request->site, (unsigned long)from->id);
     copies->centre.result->totals.linked++;
     copies->centre.result->totals.duplicates += (sale->brought_by & site) != 0;
@@ -218,7 +224,7 @@ static void send_request(struct copies *copies, uint32_t site, struct route *rou
     route->wake_ms = copies->centre.timeline.now_ms + TIMEOUT_MS;
     link_head_encode(&request.body, &(struct link_head){.idle = left == 0,
                                                         .rewinds = route->rewinds,
-                                                        .continues = route->acknowledged != 0,
+                                                        .continues = route->delivered != 0,
                                                         .id_space = ID_SPACE,
                                                         .topic_id = 1,
                                                         .publisher_id = route->publisher_id,
@@ -253,6 +259,20 @@ static void sell(struct copies *copies, struct disk_and_memory *now)
              (uint16_t)(copies->clocks_stand ? copies->sale_count : 1));
 }
 
+/* The sites are restarted with it, and so forget what was acknowledged. */
+static void give_token(struct copies *copies, uint32_t owner)
+{
+    copies->tokens[owner] = copies->changes;
+    for (struct site *site = copies->sites; site < copies->sites + copies->site_count; site++)
+        for (unsigned i = 0; site->owner == owner && i < ROUTES; i++) {
+            site->now.routes[i].acknowledged = site->snapshot.routes[i].acknowledged = 0;
+            site->now.routes[i].request = site->snapshot.routes[i].request = 0;
+        }
+}
+
+static const struct disk_and_memory image = {
+    .publishers = 1, .routes[0].publisher_id = 1, .clock_ms = WALL_MS};
+
 static void change(struct copies *copies, struct site *site)
 {
     struct dice *dice = &copies->dice;
@@ -261,19 +281,27 @@ static void change(struct copies *copies, struct site *site)
     copies->changes++;
     if (choice < 20) {
         site->snapshot = site->now;
-    } else if (choice < 45) {
+        return;
+    }
+    if (choice < 45) {
         site->now = site->snapshot;
-    } else if (choice < 65 && copies->site_count < SITES_MAX) {
-        struct site *copy = &copies->sites[copies->site_count];
-        *copy = *site;
-        if (dice_chance(dice, 700))
-            copy->owner = copies->site_count;
-        copies->site_count++;
+    } else if (choice < 55 && copies->site_count < SITES_MAX) {
+        copies->sites[copies->site_count] = (struct site){image, image, copies->site_count};
+        give_token(copies, copies->site_count++);
+        return;
+    } else if (choice < 70 && copies->site_count < SITES_MAX) {
+        copies->sites[copies->site_count] = *site;
+        site = &copies->sites[copies->site_count++];
+        if (dice_chance(dice, 500)) {
+            site->owner = copies->site_count - 1;
+            give_token(copies, site->owner);
+        }
     } else if (choice < 80) {
-        copies->tokens[site->owner]++;
+        give_token(copies, site->owner);
     } else {
         *route = (struct route){.publisher_id = ++site->now.publishers};
     }
+    copies->disturbed |= 1u << copies->tokens[site->owner];
 }
 
 /* Returns whether a message waits. */
@@ -314,8 +342,7 @@ void link_copies_run(const struct sim_options *options, struct sim_result *ret)
     copies->dice.state = ~options->seed;
     copies->clocks_stand = options->seed % 3 == 0;
     copies->site_count = 1;
-    copies->sites[0].now = copies->sites[0].snapshot =
-        (struct disk_and_memory){.publishers = 1, .routes[0].publisher_id = 1, .clock_ms = WALL_MS};
+    copies->sites[0] = (struct site){image, image, 0};
     world_open(centre, &own, ret);
     faults_start(centre);
     members_start(centre);

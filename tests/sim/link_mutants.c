@@ -45,18 +45,14 @@ int __wrap_link_apply(struct store *store, const struct command *command, apply_
     return function(store, command, result, error);
 }
 
-bool __real_link_turns_begin(struct link_turns *turns, const struct link_book *book,
-                             const struct link_key *key, const struct link_head *head,
-                             uint64_t number);
-bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_book *book,
-                             const struct link_key *key, const struct link_head *head,
-                             uint64_t number);
-bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_book *book,
-                             const struct link_key *key, const struct link_head *head,
-                             uint64_t number)
+bool __real_link_turns_begin(struct link_turns *turns, const struct link_key *key,
+                             const struct link_head *head, uint64_t number);
+bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_key *key,
+                             const struct link_head *head, uint64_t number);
+bool __wrap_link_turns_begin(struct link_turns *turns, const struct link_key *key,
+                             const struct link_head *head, uint64_t number)
 {
-    return mutant_now == MUTANT_LINK_NO_TURNS ||
-           __real_link_turns_begin(turns, book, key, head, number);
+    return mutant_now == MUTANT_LINK_NO_TURNS || __real_link_turns_begin(turns, key, head, number);
 }
 
 uint64_t __real_provenance_origin_space(uint64_t id_space, const struct message *message);

@@ -204,7 +204,7 @@ static void test_a_late_request_does_not_repeat_what_was_retried_by_hand(void **
 static void test_a_young_mark_marks_lines_in_doubt(void **state)
 {
     struct centre *centre = *state;
-    centre->doubt = true;
+    centre->doubt = centre->head.continues = true;
     expect(centre, "12", "1?2?");
     expect(centre, "3", "3?");
     centre->doubt = false;
@@ -248,7 +248,7 @@ static void test_of_two_requests_by_one_mark_the_second_is_refused(void **state)
     encoder_close(&second);
 }
 
-static void test_a_full_book_forgets_only_a_link_that_was_made_again(void **state)
+static void test_a_full_book_refuses_a_new_link(void **state)
 {
     struct centre *centre = *state;
     for (uint32_t i = 1; i < BOUND_LINKS_OLD; i++) {
@@ -257,50 +257,10 @@ static void test_a_full_book_forgets_only_a_link_that_was_made_again(void **stat
     }
     centre->head.publisher_id = 2;
     expect(centre, "", "");
-    centre->now_ms += 1000;
-    centre->head.id_space++;
-    expect(centre, "1", "1");
-    assert_null(link_book_find(catalog_links(centre->catalog),
-                               &(struct link_key){1, BOUND_LINKS_OLD - 1, 1}));
     centre->head.id_space++;
     assert_false(judge(centre, "1", &centre->entry));
     assert_int_equal(reload(centre), BOUND_LINKS_OLD);
     raise_level(centre);
-    expect(centre, "1", "1");
-}
-
-static void test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew(void **state)
-{
-    struct centre *centre = *state;
-    char name[16];
-    centre->site = name;
-    for (uint32_t i = 1; i <= BOUND_LINKS_OLD; i++) {
-        snprintf(name, sizeof name, "%u", i % (BOUND_LINKS_OLD - 1));
-        centre->head.id_space = i;
-        expect(centre, "", "");
-    }
-    centre->site = "new";
-    centre->head.id_space++;
-    centre->now_ms += 6 * 24 * 3600 * 1000;
-    assert_false(judge(centre, "", &centre->entry));
-    centre->now_ms += 2 * 24 * 3600 * 1000;
-    /* All are silent, and each request looks at only some of them. */
-    for (uint32_t i = 0; i < BOUND_LINKS_OLD && !judge(centre, "", &centre->entry); i++)
-        continue;
-    assert_int_equal(apply(centre).code, 0);
-    assert_non_null(mark_of(centre));
-    assert_null(link_book_find(catalog_links(centre->catalog), &(struct link_key){1, 1, 1}));
-    assert_int_equal(reload(centre), BOUND_LINKS_OLD);
-}
-
-static void test_one_token_does_not_fill_the_book(void **state)
-{
-    struct centre *centre = *state;
-    const struct link_book *book = catalog_links(centre->catalog);
-    for (centre->head.id_space = 1; judge(centre, "", &centre->entry); centre->head.id_space++)
-        assert_int_equal(apply(centre).code, 0);
-    assert_int_equal(book->count, BOUND_LINKS - BOUND_LINKS_RESERVED);
-    centre->site = "another";
     expect(centre, "1", "1");
 }
 
@@ -342,7 +302,8 @@ static void test_a_copy_with_another_token_gets_its_own_mark(void **state)
     centre->published_ms = 100;
     expect(centre, "123", "123");
     centre->site = "copy";
-    expect(centre, "1", "1?");
+    centre->doubt = true;
+    expect(centre, "1", "1");
     centre->published_ms = 200;
     expect(centre, "2", "2");
     centre->site = "shop";
@@ -351,20 +312,21 @@ static void test_a_copy_with_another_token_gets_its_own_mark(void **state)
     assert_true(links[0].mark->installation == 7 && links[1].mark->installation == 7);
 }
 
-static void test_a_new_token_takes_the_place_of_the_old_one_until_that_is_heard(void **state)
+static void test_a_link_under_a_new_name_repeats_only_lines_in_doubt(void **state)
 {
     struct centre *centre = *state;
     struct link_view *links;
     expect(centre, "12", "12");
     centre->site = "renewed";
-    centre->doubt = true;
-    expect(centre, "2", "");
+    centre->doubt = centre->head.continues = true;
+    centre->head.acknowledged = 1;
+    centre->published_ms = 100;
+    centre->head.next = 2;
+    expect(centre, "", "");
+    expect(centre, "2", "2?");
     centre->doubt = false;
     expect(centre, "3", "3");
-    assert_int_equal(list(centre, &links), 1);
-    assert_true(slice_is(links->mark->site, "renewed") && links->mark->stored == 3);
-    centre->site = "shop";
-    expect(centre, "34", "3?4");
+    assert_int_equal(mark_of(centre)->lost_upto, 0);
     assert_int_equal(list(centre, &links), 2);
 }
 
@@ -398,7 +360,7 @@ static void test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore(voi
     expect(centre, "3", "3");
 }
 
-static void test_a_copy_that_the_backup_lacks_replays_all_though_it_seems_renewed(void **state)
+static void test_a_copy_that_the_backup_lacks_replays_all(void **state)
 {
     struct centre *centre = *state;
     expect(centre, "12", "12");
@@ -460,7 +422,7 @@ static void test_after_the_repair_of_a_mark_repeats_are_marked(void **state)
     centre->entry.length = 0;
     expect_ok(store_open(fixture->directory, &options, &fixture->store, &error), &error);
     assert_int_equal(reload(centre), 0);
-    centre->doubt = true;
+    centre->doubt = centre->head.continues = true;
     expect(centre, "12", "1?2?");
 }
 
@@ -520,17 +482,14 @@ int main(void)
         TEST(test_a_loss_is_told_until_the_site_replays_it),
         TEST(test_a_restored_centre_asks_for_all_of_a_link_that_its_backup_lacks),
         TEST(test_of_two_requests_by_one_mark_the_second_is_refused),
-        TEST(test_a_full_book_forgets_only_a_link_that_was_made_again),
-        TEST(test_a_full_book_forgets_a_site_a_week_after_it_was_installed_anew),
-        cmocka_unit_test_setup_teardown(test_one_token_does_not_fill_the_book, set_up_raised,
-                                        tear_down),
+        TEST(test_a_full_book_refuses_a_new_link),
         TEST(test_an_older_mark_goes_on_at_the_next_level),
         RAISED(test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked),
         RAISED(test_a_copy_with_another_token_gets_its_own_mark),
-        RAISED(test_a_new_token_takes_the_place_of_the_old_one_until_that_is_heard),
+        RAISED(test_a_link_under_a_new_name_repeats_only_lines_in_doubt),
         RAISED(test_a_second_link_of_a_topic_is_marked_whichever_comes_first),
         RAISED(test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore),
-        RAISED(test_a_copy_that_the_backup_lacks_replays_all_though_it_seems_renewed),
+        RAISED(test_a_copy_that_the_backup_lacks_replays_all),
         RAISED(test_a_site_is_silent_when_its_most_frequent_link_is),
         TEST(test_marks_go_with_their_topic),
         TEST(test_after_the_repair_of_a_mark_repeats_are_marked),
