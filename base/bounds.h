@@ -334,6 +334,9 @@ enum {
     BOUND_INBOX_REFUSALS = 20,
     BOUND_INBOX_REFUSING = 1024,
     BOUND_JSON_DEPTH = 512,
+    /* Members of a request's own object, and words of a list of choices. The loop compares each one
+     * with all names that it knows. */
+    BOUND_BODY_FIELDS = 16384,
     /* A publisher's filter: each message that is examined costs time by it. */
     BOUND_FILTER_BYTES = 16 * 1024,
     BOUND_FILTER_CLAUSES = 32,

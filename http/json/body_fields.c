@@ -8,6 +8,7 @@
 #include "storage/model/filter.h"
 #include "storage/model/model.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -71,7 +72,12 @@ static bool scan_object(struct body_fields *fields, struct slice body, bool stri
     struct json_scan scan = json_scan_of(utf8_without_mark(body));
     struct json_value name, value;
     json_scan_enter(&scan, KIND_OBJECT);
-    while (json_scan_member(&scan, &name, &value)) {
+    for (uint32_t count = 0; json_scan_member(&scan, &name, &value); count++) {
+        static_assert(BOUND_BODY_FIELDS == 16384, "as the text says");
+        if (count == BOUND_BODY_FIELDS)
+            problem_set(fields->problem, 413, "too_large", "The body has more than 16384 fields.");
+        if (count == BOUND_BODY_FIELDS || fields->problem->error_count == PROBLEM_ERRORS_MAX)
+            return false;
         int index = name_index(fields, &name);
         if (index < 0) {
             add_unknown(fields, &name, strict);
@@ -295,8 +301,8 @@ bool body_fields_choices(struct body_fields *fields, const char *name, const cha
     bool valid = value->kind == KIND_ARRAY || choices_add(value, words, &set);
     if (value->kind == KIND_ARRAY)
         json_scan_enter(&scan, KIND_ARRAY);
-    while (value->kind == KIND_ARRAY && valid && json_scan_item(&scan, &item))
-        valid = choices_add(&item, words, &set);
+    for (uint32_t i = 0; value->kind == KIND_ARRAY && valid && json_scan_item(&scan, &item); i++)
+        valid = i < BOUND_BODY_FIELDS && choices_add(&item, words, &set);
     if (valid && set != 0) {
         *ret_set = set;
         return true;

@@ -9,6 +9,7 @@ static const char *const names[] = {"topic", "payload", "attributes", "key", "sc
 
 struct attribute_walk {
     struct slice names[BOUND_ATTRIBUTES];
+    uint32_t hashes[BOUND_ATTRIBUTES]; /* Each name is compared with all before it. */
     unsigned count;
     size_t bytes; /* The size of all names and values. */
 };
@@ -25,8 +26,9 @@ static const char *add_attribute(struct attribute_walk *walk, struct slice name,
         return PROBLEM_INVALID ": a text is expected";
     if (text.length > BOUND_ATTRIBUTE_VALUE)
         return "is longer than 1024 bytes";
+    uint32_t hash = walk->hashes[walk->count] = (uint32_t)key_hash(name);
     for (unsigned i = 0; i < walk->count; i++)
-        if (slice_equal(walk->names[i], name))
+        if (walk->hashes[i] == hash && slice_equal(walk->names[i], name))
             return "is given twice";
     walk->names[walk->count++] = name;
     walk->bytes += name.length + text.length;
@@ -51,8 +53,8 @@ static size_t read_attributes(struct body_fields *fields, struct encoder *out)
     struct json_scan scan = json_scan_of(object->span);
     struct json_value name, value;
     json_scan_enter(&scan, KIND_OBJECT);
-    while (json_scan_member(&scan, &name, &value)) {
-        if (walk.count == BOUND_ATTRIBUTES) {
+    for (unsigned count = 0; json_scan_member(&scan, &name, &value); count++) {
+        if (count == BOUND_ATTRIBUTES) {
             problem_field(fields->problem, "attributes", "has more than 100 members");
             break;
         }

@@ -18,6 +18,9 @@
 
 static const char ndjson_type[] = "application/x-ndjson";
 
+/* After so many bytes of refusals, each further one names only its first error. */
+enum { DETAILED_BYTES_MAX = 1024 * 1024 };
+
 /* This says which request publishes a valid line. */
 struct place {
     uint32_t publish;
@@ -27,6 +30,7 @@ struct place {
 
 struct batch {
     struct slice *refusals; /* Each line has one: its answer if it is invalid, or else empty. */
+    size_t refusal_bytes;
     uint32_t count;
     struct backend_publish *publishes; /* They publish the valid lines. */
     uint32_t publish_count;
@@ -144,7 +148,10 @@ static void add_line(struct request *request, struct batch *batch, struct slice 
         return;
     }
     scratch->length = 0;
+    if (batch->refusal_bytes > DETAILED_BYTES_MAX && problem.error_count > 1)
+        problem.error_count = 1;
     write_problem(request, &problem, scratch);
+    batch->refusal_bytes += scratch->length;
     *refusal = arena_copy(arena, encoder_slice(scratch));
 }
 

@@ -56,13 +56,23 @@ static void on_failed(struct request *request, const struct backend_result *resu
     request_fail(request, &problem);
 }
 
+/* Refuses the request and returns false if its message is too large. */
+static bool check_size(struct request *request, size_t bytes)
+{
+    if (bytes <= request_limits(request)->message_bytes_max)
+        return true;
+    request_refuse(request, 413, "too_large",
+                   "The message is too large (--max-message-bytes): its headers count, and a body "
+                   "that is not JSON counts as a string, if binary in base64.");
+    return false;
+}
+
 void inbox_post(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     const struct topic *topic = inbox_door_topic(request);
-    if (topic == NULL)
+    if (topic == NULL || !check_size(request, request->body.length))
         return;
-    struct problem problem = {0};
     struct encoder payload = {0};
     struct message message = {0};
     const struct backend_publish publish = {.topic = request->parameter,
@@ -76,11 +86,7 @@ void inbox_post(struct request *request)
     if (fits_attribute(request->content_type))
         message.content_type = request->content_type;
     original_keep(&message, request->body, &payload);
-    if (bytes + message.payload.length > request_limits(request)->message_bytes_max)
-        problem_set(&problem, 413, "too_large",
-                    "The message is too large (--max-message-bytes): its headers count, and a body "
-                    "that is not JSON counts as a string, if binary in base64.");
-    if (!request_failed(request, &problem)) {
+    if (check_size(request, bytes + message.payload.length)) {
         uint64_t ticket = request_wait(request, on_stored);
         request->fail = on_failed;
         backend->publish(backend->context, ticket, &publish);
