@@ -28,7 +28,7 @@ set_target_properties(libraft PROPERTIES OUTPUT_NAME raft)
 
 file(GLOB files RELATIVE ${unpacked}/h2o ${unpacked}/h2o/lib/common/*.c ${unpacked}/h2o/lib/core/*.c
     ${unpacked}/h2o/lib/http2/*.c ${unpacked}/h2o/deps/libyrmcds/*.c)
-list(FILTER files EXCLUDE REGEX "/yc")
+list(FILTER files EXCLUDE REGEX "/(yc.*|counter|set_compression|file|serverutil|logconf)\\.c$")
 add_foreign_library(h2o h2o ${files} lib/http1.c lib/tunnel.c lib/handler/chunked.c
     lib/handler/headers_util.c lib/handler/mimemap.c deps/cloexec/cloexec.c
     deps/picohttpparser/picohttpparser.c)
