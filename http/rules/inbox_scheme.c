@@ -75,6 +75,8 @@ static const struct scheme schemes[][2] = {
     [INBOX_STANDARD] = {STANDARD("webhook-"), STANDARD("svix-")},
     [INBOX_HMAC] = {{.missing = "The header that inbox_auth_header names is missing."}},
 };
+static const struct scheme github_sha1 = {SIGNED_IN("x-hub-signature"), .prefix = TEXT("sha1="),
+                                          .separator = ',', .hash = HMAC_SHA1};
 /* clang-format on */
 
 struct slice inbox_header(const struct inbox_request *request, struct slice name)
@@ -156,7 +158,9 @@ const char *inbox_secret_fault(enum inbox_kind kind, struct slice secret)
         return "can't be blank: the sender signs with it";
     bool good = read_key(&schemes[kind][0], secret, &key);
     OPENSSL_cleanse(&key, sizeof key);
-    return good ? NULL : "is invalid: whsec_ and base64 is expected";
+    return good ? NULL
+                : "is invalid: whsec_ and base64 is expected. Remove \"v1,\" before it, and put a "
+                  "secret of another form into base64";
 }
 
 /* ---- Digests ---- */
@@ -356,7 +360,7 @@ static bool sign(struct inbox_verifier *verifier, const struct inbox_options *in
     signature->header = scheme->header;
     signature->time_header = scheme->time_header;
     list->length = 0;
-    if (scheme->time_header.length == 0)
+    if (scheme->lead != NULL && scheme->time_header.length == 0)
         encoder_print(list, "t=%s", time);
     if (!add_signature(verifier, scheme, inbox->secret, &content, list))
         return false;
@@ -379,26 +383,69 @@ static struct slice standard_id(struct slice attributes)
     return id;
 }
 
-bool inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
-                 struct slice attributes, struct slice body, uint64_t now_ms,
-                 struct inbox_signature *signature)
+/* Returns a request with the headers that were kept. */
+static struct inbox_request kept_request(const struct inbox_webhook *webhook,
+                                         struct head_field fields[BOUND_ATTRIBUTES])
 {
-    /* Of Standard Webhooks only Svix's names go on: Postoffice sets the others itself. */
-    const struct scheme *scheme = &schemes[inbox->kind][inbox->kind == INBOX_STANDARD];
-    struct head_field fields[BOUND_ATTRIBUTES], field;
-    struct inbox_request request = {.fields = fields, .body = body};
-    struct slice rest = attributes;
-    int64_t age;
-    if (scheme->lead == NULL)
-        return false;
+    struct inbox_request request = {.fields = fields, .body = webhook->body};
+    struct slice rest = webhook->attributes;
+    struct head_field field;
     while (request.field_count < BOUND_ATTRIBUTES &&
            attribute_next(&rest, &field.name, &field.value) == 0)
         fields[request.field_count++] = field;
-    const struct content content = content_of(scheme, &request);
-    if (inbox->kind == INBOX_STANDARD && !slice_equal(content.id, standard_id(attributes)))
-        return false;
-    return read_age(content.time, now_ms, &age) && llabs(age) > AGED_SECONDS &&
-           sign(verifier, inbox, scheme, content, now_ms, signature);
+    return request;
+}
+
+static bool has_had_other_secret(const struct inbox_options *inbox)
+{
+    return inbox->previous_secret.length > 0 || inbox->replaced.length > 0;
+}
+
+static void renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
+                  const struct scheme *scheme, const struct inbox_request *request, uint64_t now_ms,
+                  struct inbox_renewal *renewal)
+{
+    renewal->count += sign(verifier, inbox, scheme, content_of(scheme, request), now_ms,
+                           &renewal->signatures[renewal->count]);
+}
+
+void inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
+                 const struct inbox_webhook *webhook, uint64_t now_ms,
+                 struct inbox_renewal *renewal)
+{
+    struct head_field fields[BOUND_ATTRIBUTES];
+    const struct inbox_request request = kept_request(webhook, fields);
+    /* Of Standard Webhooks only Svix's names go on: Postoffice sets the others itself. */
+    bool is_standard = inbox->kind == INBOX_STANDARD;
+    const struct scheme scheme =
+        is_standard ? schemes[INBOX_STANDARD][1] : scheme_of(inbox, &request);
+    const struct content content = content_of(&scheme, &request);
+    struct slice list = inbox_header(&request, scheme.header);
+    int64_t age = 0;
+    if (is_standard ? !slice_equal(content.id, standard_id(webhook->attributes)) : list.length == 0)
+        return;
+    if (scheme.lead != NULL && !read_age(content.time, now_ms, &age))
+        return;
+    bool is_aged = llabs(age) > AGED_SECONDS;
+    if (!is_aged && !has_had_other_secret(inbox))
+        return;
+    bool is_current = is_signed_with(verifier, &scheme, inbox->secret, &content, list);
+    if (!is_current && !is_standard && !has_had_other_secret(inbox))
+        return; /* It came in unchecked, while the inbox was of another kind. */
+    if (!scheme.sends_lists && inbox->previous_secret_until_ms > now_ms)
+        renewal->secret =
+            !is_aged && !is_current && !webhook->wants_new_secret &&
+                    is_signed_with(verifier, &scheme, inbox->previous_secret, &content, list)
+                ? INBOX_SECRET_OLD
+                : INBOX_SECRET_NEW;
+    if ((is_current && !is_aged) || renewal->secret == INBOX_SECRET_OLD)
+        return;
+    renew(verifier, inbox, &scheme, &request, now_ms, renewal);
+    const struct scheme *second =
+        inbox->kind == INBOX_GITHUB ? &github_sha1 : &schemes[inbox->kind][1];
+    if (!slice_equal(second->header, scheme.header) &&
+        inbox_header(&request, second->header).length > 0)
+        renew(verifier, inbox, second, &request, now_ms, renewal);
 }
 
 bool inbox_sign_standard(struct inbox_verifier *verifier, const struct inbox_options *inbox,

@@ -7,6 +7,7 @@
 
 #include "base/codec.h"
 #include "http/wire/head.h"
+#include "storage/model/inbox_secret.h"
 #include "storage/model/model.h"
 
 /* A signed time may differ from ours by so much, in either direction. */
@@ -51,11 +52,25 @@ struct inbox_signature {
     struct slice time_header; /* It must carry that second; empty: `value` has it. */
     struct encoder value;     /* It is reused; the caller closes it. */
 };
-/* Signs an admitted request anew, if its kept headers have a signature that has aged. Where the
- * scheme has a list, a replaced secret that still holds signs too. Returns whether it did. */
-bool inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
-                 struct slice attributes, struct slice body, uint64_t now_ms,
-                 struct inbox_signature *signature);
+
+/* A stored webhook on its way to a receiver. */
+struct inbox_webhook {
+    struct slice attributes;
+    struct slice body;
+    bool wants_new_secret; /* Otherwise a single signature stays while a replaced secret holds. */
+};
+/* What replaces the sender's signatures. Some senders have two headers for them. */
+struct inbox_renewal {
+    struct inbox_signature signatures[2];
+    uint32_t count;
+    enum inbox_secret secret; /* The one that the receiver needs. */
+};
+/* Signs a webhook of a signed inbox anew if its signature has aged, or was made with an earlier
+ * secret. Where the scheme has a list, a replaced secret that still holds signs too. The caller has
+ * zeroed `count` and `secret`. */
+void inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
+                 const struct inbox_webhook *webhook, uint64_t now_ms,
+                 struct inbox_renewal *renewal);
 /* Signs it in the same way for the header webhook-signature, with this id. For INBOX_STANDARD. */
 bool inbox_sign_standard(struct inbox_verifier *verifier, const struct inbox_options *inbox,
                          struct slice attributes, struct slice id, struct slice body,

@@ -5,6 +5,7 @@
 #define POSTOFFICE_DELIVERY_TARGET_H
 
 #include "shared_message.h"
+#include "storage/model/inbox_secret.h"
 #include "storage/model/link_request.h"
 
 /* One message to send once, to one publisher's target. */
@@ -37,6 +38,7 @@ struct delivery_send {
     bool beat;                         /* The request has no lines. */
     uint32_t patience;                 /* Its time-out is doubled so often. */
     const struct inbox_options *inbox; /* Of its topic, borrowed; may be NULL. */
+    bool wants_new_secret;             /* Of that inbox (src/leader/secret_choice.h). */
 };
 
 /* Returns the time-out of its request. A check is brief, since thousands may wait for silent
@@ -90,7 +92,8 @@ struct target_result {
      * it did not say. */
     uint64_t hold_until_ms;
     enum target_fault fault; /* Of a failed attempt. */
-    uint32_t sending_ms;     /* How long the upload took; 0: less than a moment. */
+    enum inbox_secret secret;
+    uint32_t sending_ms; /* How long the upload took; 0: less than a moment. */
     /* One request may carry many messages, whose results come one after the other. */
     bool follows;  /* This is not its first one. */
     uint32_t rest; /* So many come after this one. */

@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "base/public_id.h"
+#include "secret_choice.h"
 #include "storage/model/attempt.h"
 #include "storage/model/feature_level.h"
 
@@ -30,6 +31,7 @@ struct dispatcher {
     struct dispatcher_parts parts;
     struct leadership *leadership;
     struct test tests[TESTS_MAX];
+    struct secret_choices secrets;
     uv_timer_t timer;
     void (*closed)(void *context);
     void *closed_context;
@@ -152,6 +154,8 @@ static void send_to_target(struct dispatcher *dispatcher, const struct delivery_
         const struct topic *topic =
             catalog_topic(dispatcher->parts.catalog, send->shared->message.topic_id);
         whole.inbox = topic != NULL ? &topic->options.inbox : NULL;
+        whole.wants_new_secret =
+            topic != NULL && secret_choice_wants_new(&dispatcher->secrets, &whole);
     }
     target->send(target, &whole, public_id);
 }
@@ -175,7 +179,9 @@ static void port_recall(void *context, uint32_t publisher_id)
 
 static void port_cancel(void *context, uint32_t publisher_id)
 {
-    const struct dispatcher_parts *parts = &((struct dispatcher *)context)->parts;
+    struct dispatcher *dispatcher = context;
+    const struct dispatcher_parts *parts = &dispatcher->parts;
+    secret_choice_forget(&dispatcher->secrets, publisher_id);
     pull_target_cancel(parts->pull, publisher_id);
     parts->target->cancel(parts->target, publisher_id);
 }
@@ -222,6 +228,7 @@ static void log_failure(enum failure_event event, uint32_t publisher_id,
 static void on_result(void *context, const struct target_result *result)
 {
     struct dispatcher *dispatcher = context;
+    secret_choice_learn(&dispatcher->secrets, result);
     const struct attempt *attempt = result->attempt;
     uint32_t publisher_id = result->publisher_id;
     if (result->epoch == TEST_EPOCH) {
@@ -391,6 +398,7 @@ void dispatcher_close(struct dispatcher *dispatcher, void (*closed)(void *contex
     dispatcher->closed = closed;
     dispatcher->closed_context = context;
     struct delivery_target *target = dispatcher->parts.target;
+    secret_choice_forget(&dispatcher->secrets, 0);
     pull_target_close(dispatcher->parts.pull);
     target->close(target, on_target_closed, dispatcher);
 }

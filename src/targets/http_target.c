@@ -160,6 +160,7 @@ static void end(struct request *request, struct target_result *result)
     result->epoch = request->epoch;
     result->publisher_id = request->publisher_id;
     result->token = request->token;
+    result->secret = request->outgoing.renewal.secret;
     port->report(port->context, result);
     request_release(request);
 }

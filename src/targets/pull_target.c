@@ -102,6 +102,7 @@ static void report(struct pull_target *target, struct request *request, struct a
     result.epoch = request->send.epoch;
     result.publisher_id = request->send.publisher_id;
     result.token = request->send.token;
+    result.secret = request->outgoing.renewal.secret;
     request->port->report(request->port->context, &result);
     request_free(request);
 }

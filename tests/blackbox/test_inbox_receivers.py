@@ -90,7 +90,7 @@ def test_only_an_aged_signature_is_renewed_by_each_secret_that_holds(shared, nam
     inbox(shared, name, "stripe")
     assert change(shared, name, inbox_secret=OTHER).status == 200
     made = shared.publisher(receiver.url, name, body_format="original", ordering="strict")["id"]
-    sent = [signed("stripe", b"{}", age=age) for age in (-15, 200)]
+    sent = [signed("stripe", b"{}", secret=OTHER, age=age) for age in (-15, 200)]
     assert [send(shared, name, b"{}", each).status for each in sent] == [200, 200]
     fresh, aged = receiver.wait_requests(2)
     assert fresh.headers.get_all("stripe-signature") == [sent[0]["Stripe-Signature"]]
@@ -144,3 +144,15 @@ def test_nothing_is_signed_that_the_senders_signature_did_not_cover(node, name, 
     arrived = [each.headers for each in receiver.wait_requests(3)]
     assert ["webhook-signature" in each for each in arrived] == [False, True, True]
     assert ["svix-signature" in each for each in arrived] == [False, False, True]
+
+
+@pytest.mark.parametrize("kind", ["stripe", "github"])
+def test_a_signature_that_came_in_unchecked_is_not_made_valid(node, name, receiver, kind):
+    forged = signed(kind, b"{}", secret=OTHER, age=200)
+    inbox(node, name, "token", inbox_headers=[each.lower() for each in forged])
+    node.token = new_token(node, "boss", "admin")
+    assert send(node, f"{name}?token={node.token}", b"{}", forged).status == 200
+    assert change(node, name, inbox=kind, inbox_secret=SECRET).status == 200
+    node.publisher(receiver.url, name, body_format="original")
+    (request,) = receiver.wait_requests(1)
+    assert {each: request.headers[each] for each in forged} == forged

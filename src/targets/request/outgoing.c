@@ -271,30 +271,48 @@ static bool signs_as_sender(const struct delivery_send *send)
 
 static bool is_replaced(const struct outgoing *outgoing, struct slice name)
 {
-    return outgoing->is_renewed && (slice_equal_ignoring_case(name, outgoing->renewed.header) ||
-                                    slice_equal_ignoring_case(name, outgoing->renewed.time_header));
+    for (uint32_t i = 0; i < outgoing->renewal.count; i++) {
+        const struct inbox_signature *renewed = &outgoing->renewal.signatures[i];
+        if (slice_equal_ignoring_case(name, renewed->header) ||
+            slice_equal_ignoring_case(name, renewed->time_header))
+            return true;
+    }
+    return false;
+}
+
+/* A header that an inbox has kept is checked as a publisher's own are, which replace it. */
+static bool passes_on(const struct delivery_send *send, struct slice name, struct slice value)
+{
+    return header_check(name, value) == NULL && !header_is_credential(name) &&
+           !slice_is_word(name, "content-type") && !has_own(send->options, name);
 }
 
 static void renew(struct outgoing *outgoing, const struct delivery_send *send,
                   const struct outgoing_context *context)
 {
-    struct inbox_signature *renewed = &outgoing->renewed;
-    outgoing->is_renewed =
-        signs_as_sender(send) &&
-        inbox_renew(context->verifier, send->inbox, send->shared->message.attributes,
-                    outgoing->body, context->now_ms, renewed) &&
-        !has_own(send->options, renewed->header) && !has_own(send->options, renewed->time_header);
-    if (outgoing->is_renewed && renewed->time_header.length > 0)
-        number_line(outgoing, (const char *)renewed->time_header.data, context->now_ms / 1000u);
+    struct inbox_renewal *renewal = &outgoing->renewal;
+    const struct inbox_signature *first = renewal->signatures;
+    if (!signs_as_sender(send) || !inbox_is_signed(send->inbox->kind))
+        return;
+    const struct inbox_webhook webhook = {send->shared->message.attributes, outgoing->body,
+                                          send->wants_new_secret};
+    inbox_renew(context->verifier, send->inbox, &webhook, context->now_ms, renewal);
+    if (renewal->count == 0 || first->time_header.length == 0)
+        return;
+    if (has_own(send->options, first->header) || has_own(send->options, first->time_header))
+        renewal->count = 0;
+    else
+        number_line(outgoing, (const char *)first->time_header.data, context->now_ms / 1000u);
 }
 
 /* The publisher's own secret comes first for webhook-signature. */
 static void sender_signature_lines(struct outgoing *outgoing, const struct delivery_send *send,
                                    const struct outgoing_context *context)
 {
-    struct inbox_signature *renewed = &outgoing->renewed;
-    if (outgoing->is_renewed)
-        user_line(outgoing, renewed->header, encoder_slice(&renewed->value));
+    struct inbox_signature *renewed = outgoing->renewal.signatures;
+    for (uint32_t i = 0; i < outgoing->renewal.count; i++)
+        if (passes_on(send, renewed[i].header, encoder_slice(&renewed[i].value)))
+            user_line(outgoing, renewed[i].header, encoder_slice(&renewed[i].value));
     if (send->inbox->kind == INBOX_STANDARD && send->options->secret.length == 0 &&
         inbox_sign_standard(context->verifier, send->inbox, send->shared->message.attributes,
                             slice_text(context->public_id), outgoing->body, context->now_ms,
@@ -313,16 +331,13 @@ static void query_line(struct outgoing *outgoing, const struct message *message)
     encoder_close(&query);
 }
 
-/* Adds the headers that an inbox has kept. They are checked as a publisher's own are, which replace
- * them. Returns whether `user-agent` was among them. */
+/* Adds the headers that an inbox has kept. Returns whether `user-agent` was among them. */
 static bool sender_lines(struct outgoing *outgoing, const struct delivery_send *send)
 {
     struct slice attributes = send->shared->message.attributes, name, value;
     bool has_agent = false;
     while (attribute_next(&attributes, &name, &value) == 0) {
-        if (header_check(name, value) != NULL || header_is_credential(name) ||
-            slice_is_word(name, "content-type") || has_own(send->options, name) ||
-            is_replaced(outgoing, name))
+        if (!passes_on(send, name, value) || is_replaced(outgoing, name))
             continue;
         user_line(outgoing, name, value);
         has_agent |= slice_is_word(name, "user-agent");
@@ -381,6 +396,8 @@ static void make_headers(struct outgoing *outgoing, const struct delivery_send *
 {
     outgoing->headers.length = 0;
     outgoing->header_count = 0;
+    outgoing->renewal.count = 0;
+    outgoing->renewal.secret = INBOX_SECRET_ANY;
     if (send->options->type == PUBLISHER_LINK) {
         default_line(outgoing, send->options, "content-type", slice_text(LINK_CONTENT_TYPE));
         default_line(outgoing, send->options, "user-agent",
@@ -479,6 +496,7 @@ void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, 
 void outgoing_close(struct outgoing *outgoing)
 {
     encoder_close(&outgoing->made);
-    encoder_close(&outgoing->renewed.value);
+    encoder_close(&outgoing->renewal.signatures[0].value);
+    encoder_close(&outgoing->renewal.signatures[1].value);
     encoder_close(&outgoing->headers);
 }

@@ -28,8 +28,7 @@ struct outgoing {
     struct encoder headers;
     uint32_t header_count;
     uint32_t public_count; /* The lines after these have secret values. */
-    struct inbox_signature renewed;
-    bool is_renewed; /* That replaces the sender's signature. */
+    struct inbox_renewal renewal;
     bool has_oauth;
     bool is_link;         /* The length of its body depends on the other messages. */
     bool lacks_signature; /* OpenSSL has failed: the request must not go out. */

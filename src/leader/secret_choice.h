@@ -1,0 +1,23 @@
+/* secret_choice.h - chooses the secret for a webhook that came in with its inbox's replaced one,
+ * while both are accepted. A receiver gets the one that it took last, and at first the old one.
+ * After a refusal, the attempts of each message alternate between the two.
+ *
+ * All is in the leader's memory. No I/O. Thread: the loop. */
+#ifndef POSTOFFICE_LEADER_SECRET_CHOICE_H
+#define POSTOFFICE_LEADER_SECRET_CHOICE_H
+
+#include "base/table.h"
+#include "src/delivery/target.h"
+
+/* Zero-initialised: nothing is known. */
+struct secret_choices {
+    struct table publishers;
+};
+
+/* Takes a delivery with an inbox. */
+bool secret_choice_wants_new(struct secret_choices *choices, const struct delivery_send *send);
+void secret_choice_learn(struct secret_choices *choices, const struct target_result *result);
+/* Forgets a publisher. For 0 it forgets all, and frees the memory. */
+void secret_choice_forget(struct secret_choices *choices, uint32_t publisher_id);
+
+#endif
