@@ -8,9 +8,7 @@
 #include <stdlib.h>
 
 enum {
-    REFUSALS_IN_A_ROW = 5,
-    PATIENCE_MS = 10 * 1000, /* From the first of them; longer than an election. */
-    USUAL_GAPS = 3,
+    REFUSALS_MIN = 5,
     HOUR_MS = 3600 * 1000,
     DAY_MS = 24 * HOUR_MS,
 };
@@ -30,9 +28,7 @@ struct inbox {
     struct counts news;
     struct counts all;
     uint64_t taken_ms; /* 0: never, here and below. */
-    uint64_t gap_ms;   /* The longest recent time between taken requests. */
-    uint64_t in_a_row;
-    uint64_t first_refused_ms; /* Of that row. */
+    uint64_t recent;   /* Refusals that count for TROUBLE_ONLY_REFUSES. */
     uint64_t last_refused_ms;
     uint64_t too_large_ms;
     uint64_t reported_ms[TROUBLE_TOO_LARGE + 1];
@@ -79,18 +75,6 @@ static bool is_within(uint64_t then_ms, uint64_t span_ms, uint64_t now_ms)
     return then_ms != 0 && now_ms < then_ms + span_ms;
 }
 
-/* A long gap is forgotten with time, not with the requests of a burst. */
-static void note_taken(struct inbox *inbox, uint64_t now_ms)
-{
-    uint64_t gap_ms = inbox->taken_ms == 0 ? 0 : now_ms - inbox->taken_ms;
-    uint64_t fade_ms = now_ms / 64 - inbox->taken_ms / 64;
-    if (gap_ms > HOUR_MS / USUAL_GAPS)
-        gap_ms = HOUR_MS / USUAL_GAPS;
-    inbox->gap_ms = inbox->gap_ms > gap_ms + fade_ms ? inbox->gap_ms - fade_ms : gap_ms;
-    inbox->taken_ms = now_ms;
-    inbox->in_a_row = 0;
-}
-
 static void note(struct inbox *inbox, const struct counts *counts, uint64_t now_ms)
 {
     uint64_t refused =
@@ -98,14 +82,15 @@ static void note(struct inbox *inbox, const struct counts *counts, uint64_t now_
     counts_add(&inbox->all, counts);
     if (counts->too_large > 0)
         inbox->too_large_ms = now_ms;
-    if (refused > 0) {
-        if (inbox->in_a_row == 0)
-            inbox->first_refused_ms = now_ms;
-        inbox->in_a_row += refused;
+    if (refused > 0)
         inbox->last_refused_ms = now_ms;
-    }
-    if (counts->stored + counts->repeated > 0)
-        note_taken(inbox, now_ms);
+    if (refused > counts->too_large)
+        inbox->recent += refused - counts->too_large;
+    if (counts->stored + counts->repeated == 0)
+        return;
+    inbox->taken_ms = now_ms;
+    if (!is_within(inbox->last_refused_ms, HOUR_MS, now_ms))
+        inbox->recent = 0;
 }
 
 void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
@@ -162,10 +147,7 @@ void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t
 
 static enum inbox_trouble trouble_of(const struct inbox *inbox, uint64_t now_ms)
 {
-    if (inbox->in_a_row >= REFUSALS_IN_A_ROW &&
-        !is_within(inbox->first_refused_ms, PATIENCE_MS, now_ms) &&
-        !is_within(inbox->taken_ms, USUAL_GAPS * inbox->gap_ms, now_ms) &&
-        is_within(inbox->last_refused_ms, DAY_MS, now_ms))
+    if (inbox->recent >= REFUSALS_MIN && is_within(inbox->last_refused_ms, DAY_MS, now_ms))
         return TROUBLE_ONLY_REFUSES;
     return is_within(inbox->too_large_ms, HOUR_MS, now_ms) ? TROUBLE_TOO_LARGE : TROUBLE_NONE;
 }
@@ -244,7 +226,7 @@ void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
         for (size_t i = 0; i < INBOX_RESULTS; i++)
             write_series(out, "requests_total", watch->find(watch->context, id), "result",
                          results[i], inbox->own[i]);
-    encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that only refuses, or has "
+    encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that keeps refusing, or has "
                        "refused a request for its size in the last hour.\n"
                        "# TYPE postoffice_inbox_trouble gauge\n");
     const struct topic *topic;

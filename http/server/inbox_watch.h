@@ -1,7 +1,7 @@
 /* inbox_watch.h - counts what each inbox answers, and finds those that lose their sender's requests.
  *
- * An inbox *only refuses* after several refusals in a row, once it has taken nothing for much longer
- * than is usual for it. So noise between good requests raises nothing. Requests that do not resemble
+ * Several refusals are a trouble, also between good requests, until one is taken an hour after the
+ * last of them. It is only a warning, since anybody can be refused. Requests that do not resemble
  * the sender's count only while nothing has been taken for a day: the kind of inbox may be wrong.
  *
  * Each node tells the other members what it has counted since its last news, so all judge alike:

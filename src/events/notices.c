@@ -364,7 +364,7 @@ void notices_inbox(struct notices *notices, uint32_t topic_id, bool for_size, ui
     report(notices,
            &(struct event){.type = for_size ? "inbox.too_large" : "inbox.refusing",
                            .text = for_size ? "has an inbox that has refused a webhook for its size"
-                                            : "has an inbox that refuses every webhook",
+                                            : "has an inbox that has refused several webhooks",
                            .at_ms = now_ms,
                            .occurrence = now_ms / HOUR_MS,
                            .topic_id = topic_id});

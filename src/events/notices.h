@@ -40,7 +40,7 @@ void notices_tick(struct notices *notices, const struct backend_status *status, 
 bool notices_backlog(struct notices *notices, const struct publisher_view *view,
                      const struct publisher_activity *activity, uint64_t now_ms);
 
-/* Takes the finding that an inbox only refuses, or has refused a request for its size. */
+/* Takes the finding that an inbox keeps refusing, or has refused a request for its size. */
 void notices_inbox(struct notices *notices, uint32_t topic_id, bool for_size, uint64_t now_ms);
 
 /* Takes the leader's finding that most idempotency keys are in use. */

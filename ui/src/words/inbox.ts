@@ -5,7 +5,7 @@ import type { Publisher, Topic } from '../api/schema.ts'
 export function inboxTrouble(topic: Pick<Topic, 'inbox_requests'>): string | undefined {
     const trouble = topic.inbox_requests?.trouble
     if (trouble == null) return undefined
-    const what = trouble === 'too_large' ? 'has refused a webhook for its size' : 'refuses every webhook'
+    const what = trouble === 'too_large' ? 'has refused a webhook for its size' : 'has refused several webhooks'
     return `Its inbox ${what}. Some senders never repeat one.`
 }
 

@@ -61,22 +61,20 @@ static void answer(unsigned seconds, enum inbox_result result, bool resembles_se
     }
 }
 
-static void test_forgeries_raise_nothing_until_the_good_requests_end(void **state)
+static void test_refusals_are_a_trouble_whatever_is_taken_between_them(void **state)
 {
     for (unsigned seed = 1; seed <= 50; seed++) {
         unsigned random = seed, gap = 1 + (unsigned)rand_r(&random) % 1000;
         reset(state);
-        answer(1, INBOX_STORED, true);
-        pass(gap);
-        for (unsigned i = 0; i < 20; i++) {
-            answer(1 + (unsigned)rand_r(&random) % gap, i % 2 ? INBOX_STORED : INBOX_REPEATED,
-                   true);
-            answer(1 + (unsigned)rand_r(&random) % gap, INBOX_UNAUTHORIZED, true);
+        for (unsigned i = 0; i < 5; i++) {
+            assert_int_equal(reports[TROUBLE_ONLY_REFUSES], 0);
+            answer((unsigned)rand_r(&random) % gap, i % 2 ? INBOX_STORED : INBOX_REPEATED, true);
+            answer(1, INBOX_UNAUTHORIZED, true);
         }
-        unsigned early = reports[TROUBLE_ONLY_REFUSES];
-        answer(3 * gap + 15, INBOX_UNAUTHORIZED, true);
-        if (early != 0 || reports[TROUBLE_ONLY_REFUSES] != 1)
-            fail_msg("seed %u: %u reports, then %u", seed, early, reports[TROUBLE_ONLY_REFUSES]);
+        assert_int_equal(reports[TROUBLE_ONLY_REFUSES], 1);
+        answer(HOUR, INBOX_STORED, true);
+        assert_null(
+            inbox_watch_next_troubled(&judging, &(uint32_t){0}, now_ms, &(enum inbox_trouble){0}));
     }
 }
 
@@ -126,7 +124,7 @@ static void test_cut_news_and_deleted_topics_leave_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_forgeries_raise_nothing_until_the_good_requests_end),
+        cmocka_unit_test(test_refusals_are_a_trouble_whatever_is_taken_between_them),
         cmocka_unit_test(test_strangers_count_only_after_a_day_without_a_webhook),
         cmocka_unit_test(test_reports_come_hourly_while_requests_are_refused),
         cmocka_unit_test(test_cut_news_and_deleted_topics_leave_nothing),
