@@ -102,7 +102,7 @@ static void print(const json_t *topics, const json_t *publishers)
     json_array_foreach(publishers, i, shown) json_array_append_new(made[1], publisher_entry(shown));
     json_t *all = json_pack("{s:o, s:o}", "topics", made[0], "publishers", made[1]);
     char *text = json_tree_indented(all);
-    puts(text);
+    answer_print(&(struct answer){.body = slice_text(text)});
     free(text);
     json_decref(all);
 }

@@ -89,6 +89,8 @@ export function followEvents(): void {
             tell('reset', {})
         }
     })
+    // No timer runs in the back-forward cache. A page that comes back from there becomes visible.
+    window.addEventListener('pagehide', close)
     effect(() => {
         if (signedOut.value) close()
         else open()
