@@ -6,6 +6,9 @@
 
 #include <stdlib.h>
 
+/* From a failure to the next untried message, if the target itself has answered. */
+enum { UNTRIED_GAP_MS = 50 };
+
 static void copy_error(struct breaker *breaker, const struct attempt *attempt)
 {
     size_t length = attempt->response.length;
@@ -39,34 +42,33 @@ void breaker_release(struct breaker *breaker)
     breaker->text = NULL;
 }
 
-uint32_t breaker_window(const struct breaker *breaker, const struct breaker_options *options,
-                        uint64_t now_ms)
+uint32_t breaker_window(const struct breaker *breaker, uint32_t most, uint64_t now_ms)
 {
     switch (breaker->circuit.state) {
     case CIRCUIT_OPEN:
-        return breaker->circuit.next_probe_ms <= now_ms ? 1 : 0;
+        return breaker_wake_ms(breaker, now_ms) == 0 ? 1 : 0;
     case CIRCUIT_RAMPING:
-        return breaker->window < options->max_in_flight ? breaker->window : options->max_in_flight;
+        return breaker->window < most ? breaker->window : most;
     case CIRCUIT_CLOSED:
         break;
     }
-    return options->max_in_flight;
+    return most;
 }
 
 uint64_t breaker_wake_ms(const struct breaker *breaker, uint64_t now_ms)
 {
-    return breaker_is_open(breaker) && breaker->circuit.next_probe_ms > now_ms
-               ? breaker->circuit.next_probe_ms
-               : 0;
+    uint64_t at_ms = breaker->circuit.next_probe_ms;
+    if (breaker->untried_ms != 0 && breaker->untried_ms < at_ms)
+        at_ms = breaker->untried_ms;
+    return breaker_is_open(breaker) && at_ms > now_ms ? at_ms : 0;
 }
 
-void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
-                       uint64_t now_ms)
+void breaker_succeeded(struct breaker *breaker, uint32_t most, uint32_t others, uint64_t now_ms)
 {
     struct circuit *circuit = &breaker->circuit;
     circuit->failures = 0;
     if (circuit->state == CIRCUIT_OPEN) {
-        breaker->window = 1;
+        breaker->window = others + 1;
         circuit->step = 0;
         circuit->next_probe_ms = 0;
         move(breaker, CIRCUIT_RAMPING, now_ms);
@@ -74,35 +76,51 @@ void breaker_succeeded(struct breaker *breaker, const struct breaker_options *op
     if (circuit->state != CIRCUIT_RAMPING)
         return;
     breaker->window++;
-    if (breaker->window >= options->max_in_flight) {
+    if (breaker->window >= most) {
         circuit->error = (struct attempt){0};
         move(breaker, CIRCUIT_CLOSED, now_ms);
     }
 }
 
-/* Probes keep the intervals of retries where connection checks find the target sooner, and where
- * each of them may leave a message ambiguous. */
-static void plan_probe(struct breaker *breaker, const struct breaker_options *options,
-                       uint64_t random, uint64_t now_ms)
+static bool may_cost_message(const struct attempt *error, const struct publisher_options *options)
 {
-    struct circuit *circuit = &breaker->circuit;
-    bool is_rare = attempt_was_unreachable(&circuit->error) ||
-                   (options->at_most_once && attempt_may_have_arrived(&circuit->error));
-    uint64_t wait_ms = backoff_ms(is_rare ? options->retry_seconds : 1, options->retry_seconds_max,
-                                  ++circuit->step, random);
-    uint64_t lasted_ms = now_ms > circuit->since_ms ? now_ms - circuit->since_ms : 0;
-    if (!is_rare && wait_ms > lasted_ms + BREAKER_FIRST_PROBE_MS)
-        wait_ms = lasted_ms + BREAKER_FIRST_PROBE_MS;
-    circuit->next_probe_ms = now_ms + wait_ms;
-    breaker->changed = true;
+    return options->guarantee == AT_MOST_ONCE && attempt_may_have_arrived(error);
 }
 
-void breaker_count(struct breaker *breaker)
+/* Returns whether probes back off, because no message can be to blame, or each may cost one. */
+static bool backs_off(const struct attempt *error, const struct publisher_options *options)
 {
-    breaker->circuit.failures++;
+    return options->type == PUBLISHER_LINK || attempt_had_no_connection(error) ||
+           may_cost_message(error, options);
 }
 
-void breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
+                   bool has_untried)
+{
+    const struct attempt *error = &breaker->circuit.error;
+    bool answers = error->status != 0 && !attempt_means(error, MEANS_DOWN);
+    uint64_t at_ms = breaker->failed_ms + (answers ? UNTRIED_GAP_MS : BREAKER_FIRST_PROBE_MS);
+    breaker->untried_ms = has_untried && !backs_off(error, options) ? at_ms : 0;
+}
+
+/* Connection checks find an unreachable target sooner than probes would. */
+static uint64_t next_wait_ms(struct circuit *circuit, const struct publisher_options *options,
+                             uint64_t random)
+{
+    const struct attempt *error = &circuit->error;
+    uint32_t seconds = options->retry_seconds < options->retry_seconds_max
+                           ? options->retry_seconds
+                           : options->retry_seconds_max;
+    if (backs_off(error, options))
+        return backoff_ms(
+            attempt_was_unreachable(error) || may_cost_message(error, options) ? seconds : 1,
+            options->retry_seconds_max, ++circuit->step, random);
+    if (circuit->step < 32 && 1u << circuit->step < seconds)
+        return (uint64_t)BREAKER_FIRST_PROBE_MS << circuit->step++;
+    return seconds * (1000 - random % 100);
+}
+
+void breaker_failed(struct breaker *breaker, const struct publisher_options *options,
                     const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms)
 {
     struct circuit *circuit = &breaker->circuit;
@@ -117,7 +135,13 @@ void breaker_failed(struct breaker *breaker, const struct breaker_options *optio
         (attempt_had_no_connection(&circuit->error) && !attempt_had_no_connection(attempt)))
         circuit->step = 0;
     copy_error(breaker, attempt);
-    plan_probe(breaker, options, random, now_ms);
+    breaker->failed_ms = now_ms;
+    breaker->untried_ms = 0;
+    /* An untried message that went early leaves the plan, and the log, as they are. */
+    if (now_ms < circuit->next_probe_ms && !backs_off(attempt, options))
+        return;
+    circuit->next_probe_ms = now_ms + next_wait_ms(circuit, options, random);
+    breaker->changed = true;
 }
 
 void breaker_held(struct breaker *breaker, uint64_t until_ms)
@@ -133,10 +157,6 @@ void breaker_probe_by(struct breaker *breaker, uint64_t at_ms)
     if (!breaker_is_open(breaker) || breaker->circuit.next_probe_ms <= at_ms)
         return;
     breaker->circuit.next_probe_ms = at_ms;
-    /* It takes the place of the planned one: if it fails, the next one waits as long as that would
-     * have. */
-    if (breaker->circuit.step > 0)
-        breaker->circuit.step--;
     breaker->changed = true;
 }
 

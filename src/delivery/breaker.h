@@ -10,8 +10,8 @@
  *
  * Failures: five in a row of those that the controller (controller.h) takes for the target's.
  *
- * OPEN: one message at a time is sent as a probe, after 1, 2, 4 seconds and so on: no wait is longer
- * than the outage so far. That begins anew when the target takes connections again.
+ * OPEN: one message at a time is sent as a probe. Probes are *planned* after 1, 2, 4 seconds, up to
+ * retry_seconds. An untried message need not wait for that: the others may be to blame.
  * RAMPING: the window of requests in flight begins at one and grows by one with every success, so
  * that it doubles every round trip and a target that comes back is not flooded.
  *
@@ -30,14 +30,9 @@ struct breaker {
     struct circuit circuit; /* Its error's response points to `text`. */
     uint8_t *text;          /* Owned; NULL: no error has had one. */
     uint32_t window;        /* In RAMPING. */
+    uint64_t failed_ms;     /* The last failure while it is open. */
+    uint64_t untried_ms;    /* An untried message waits, and may go then; 0: none. */
     bool changed;           /* Since breaker_take_change(). */
-};
-
-struct breaker_options {
-    uint32_t retry_seconds;
-    uint32_t retry_seconds_max;
-    uint32_t max_in_flight;
-    bool at_most_once;
 };
 
 /* Continues with the state from the log, which is copied. */
@@ -45,22 +40,22 @@ void breaker_init(struct breaker *breaker, const struct circuit *circuit);
 /* Frees what the breaker owns. */
 void breaker_release(struct breaker *breaker);
 
-/* Returns how many requests may be in flight now. */
-uint32_t breaker_window(const struct breaker *breaker, const struct breaker_options *options,
-                        uint64_t now_ms);
+/* Returns how many requests may be in flight now, up to `most`. */
+uint32_t breaker_window(const struct breaker *breaker, uint32_t most, uint64_t now_ms);
 /* Returns the time of the next probe; 0 if none is waited for. */
 uint64_t breaker_wake_ms(const struct breaker *breaker, uint64_t now_ms);
 static inline bool breaker_is_open(const struct breaker *breaker)
 {
     return breaker->circuit.state == CIRCUIT_OPEN;
 }
+/* Sets untried_ms. */
+void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
+                   bool has_untried);
 
-void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
-                       uint64_t now_ms);
-/* Counts a failure that must not open the circuit yet. */
-void breaker_count(struct breaker *breaker);
+/* `others`: requests in flight. */
+void breaker_succeeded(struct breaker *breaker, uint32_t most, uint32_t others, uint64_t now_ms);
 /* `probe`: the request was sent while the circuit was open. `random` is for jitter. */
-void breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+void breaker_failed(struct breaker *breaker, const struct publisher_options *options,
                     const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms);
 /* Delays the next probe: the target answered with Retry-After. */
 void breaker_held(struct breaker *breaker, uint64_t until_ms);

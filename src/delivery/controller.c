@@ -1,14 +1,10 @@
 #include "controller.h"
 
-#include "storage/model/attempt.h"
 #include "storage/model/command.h"
 
 enum {
-    /* A message that has been a suspect so often slows no other down, ... */
-    HOLDS_ALONE = 2,
-    /* ... and then it is to blame for its refusals. */
-    HOLDS_OF_429 = 8,
-    HOLDS_OF_503 = 5,
+    /* So many refusals in a row may be bad luck under a limit, and use no attempt. */
+    FREE_REFUSALS = 8,
     /* A 503 is "between successes" for so long: more than a limit for each minute needs. */
     PATIENCE_MS_MAX = 75 * 1000,
     PATIENCE_MS_PER_RETRY_SECOND = 2500,
@@ -36,14 +32,6 @@ uint32_t controller_window_max(const struct publisher_options *options)
     return messages < BOUND_OPEN_POSITIONS ? (uint32_t)messages : BOUND_OPEN_POSITIONS;
 }
 
-static struct breaker_options breaker_options_of(const struct publisher_options *options)
-{
-    return (struct breaker_options){.retry_seconds = options->retry_seconds,
-                                    .retry_seconds_max = options->retry_seconds_max,
-                                    .max_in_flight = controller_window_max(options),
-                                    .at_most_once = options->guarantee == AT_MOST_ONCE};
-}
-
 static struct window_limits window_limits_of(const struct publisher_options *options)
 {
     return (struct window_limits){.most = controller_window_max(options),
@@ -54,8 +42,7 @@ static struct window_limits window_limits_of(const struct publisher_options *opt
 uint32_t controller_window(const struct controller *controller,
                            const struct publisher_options *options, uint64_t now_ms)
 {
-    struct breaker_options limits = breaker_options_of(options);
-    uint32_t window = breaker_window(&controller->breaker, &limits, now_ms);
+    uint32_t window = breaker_window(&controller->breaker, controller_window_max(options), now_ms);
     uint32_t found = window_size(&controller->window, window_limits_of(options));
     return found < window ? found : window;
 }
@@ -103,7 +90,6 @@ struct sample {
     const struct controller_message *message;
     const struct target_result *result;
     uint64_t now_ms;
-    bool is_only; /* No other message was refused since this one. */
 };
 
 bool controller_is_rejection(const struct target_result *result)
@@ -115,7 +101,25 @@ bool controller_is_rejection(const struct target_result *result)
 /* Returns whether the target has taken other messages since it last refused this one. */
 static bool is_refused_alone(const struct controller *controller, const struct sample *sample)
 {
-    return sample->message->tried_ms != 0 && controller->success_ms > sample->message->tried_ms;
+    return sample->message->past.tried_ms != 0 &&
+           controller->success_ms > sample->message->past.tried_ms;
+}
+
+/* Returns whether the target has shown a limit around this message's refusals: it has taken a
+ * message that it had refused before. */
+static bool has_limit(const struct controller *controller, const struct sample *sample)
+{
+    return controller->relented_ms != 0 &&
+           controller->relented_ms + PATIENCE_MS_MAX > sample->message->past.refused_ms;
+}
+
+/* Returns whether the message is refused again, although others have arrived since. Under a limit
+ * that may be bad luck for a while. */
+static bool is_own_refusal(const struct controller *controller, const struct sample *sample)
+{
+    return attempt_means(sample->result->attempt, MEANS_REFUSED) &&
+           sample->message->past.holds >= (has_limit(controller, sample) ? FREE_REFUSALS : 1) &&
+           controller->success_ms > sample->message->past.refused_ms;
 }
 
 static bool has_lately_succeeded(const struct controller *controller, const struct sample *sample)
@@ -130,42 +134,17 @@ static bool says_slower(const struct controller *controller, const struct sample
 {
     const struct controller_message *message = sample->message;
     const struct attempt *attempt = sample->result->attempt;
-    bool is_suspect = is_refused_alone(controller, sample);
-    /* While others are refused too, a message may just have bad luck. */
-    uint32_t holds =
-        pace_is_calm(&controller->pace, sample->now_ms) ? message->holds : message->holds / 3;
     bool is_refusal = attempt_means(attempt, MEANS_REFUSED);
     if (is_refusal && !attempt_means(attempt, MEANS_DOWN))
-        return !is_suspect || holds < HOLDS_OF_429;
+        return true;
     if (breaker_is_open(&controller->breaker))
         return false;
     /* Refusals are quick: the successes that they are between may still be in flight. */
     if (is_refusal)
-        return (!is_suspect || holds < HOLDS_OF_503) &&
-               (has_lately_succeeded(controller, sample) ||
-                (message->request.others > 0 && !message->failed_before));
-    return attempt_means(attempt, MEANS_TIMED_OUT) && !message->failed_before &&
+        return has_lately_succeeded(controller, sample) ||
+               (message->request.others > 0 && !message->past.failed);
+    return attempt_means(attempt, MEANS_TIMED_OUT) && !message->past.failed &&
            controller->success_ms > message->request.sent_ms;
-}
-
-/* A message is a suspect once it is refused again while others arrive, or while no other is refused.
- * Retry-After is taken at its word for longer. */
-static void note_suspect(struct controller *controller, const struct sample *sample)
-{
-    const struct controller_message *message = sample->message;
-    controller->suspects = controller->waits_alone = false;
-    /* Pub/Sub refuses requests, not messages. */
-    if (!attempt_means(sample->result->attempt, MEANS_REFUSED) ||
-        sample->options->type == PUBLISHER_PUBSUB)
-        return;
-    controller->refused_position = message->position;
-    controller->suspects = message->holds > 0 || is_refused_alone(controller, sample);
-    if (sample->options->ordering == ORDERING_STRICT)
-        return;
-    controller->suspects |= sample->is_only;
-    controller->waits_alone =
-        message->holds >= HOLDS_OF_503 ||
-        (sample->is_only && (message->request.pause_ms == 0 || message->holds >= HOLDS_ALONE));
 }
 
 /* ---- Reactions ---- */
@@ -173,8 +152,8 @@ static void note_suspect(struct controller *controller, const struct sample *sam
 /* The target is there, whatever it has answered. */
 static void note_life(struct controller *controller, const struct sample *sample)
 {
-    struct breaker_options limits = breaker_options_of(sample->options);
-    breaker_succeeded(&controller->breaker, &limits, sample->now_ms);
+    breaker_succeeded(&controller->breaker, controller_window_max(sample->options),
+                      sample->message->request.others, sample->now_ms);
 }
 
 static void succeed(struct controller *controller, const struct sample *sample)
@@ -182,6 +161,8 @@ static void succeed(struct controller *controller, const struct sample *sample)
     struct window_limits limits = window_limits_of(sample->options);
     note_life(controller, sample);
     controller->success_ms = sample->now_ms;
+    if (sample->message->past.holds > 0)
+        controller->relented_ms = sample->now_ms;
     if (sample->result->follows && sample->message->ordered)
         return; /* The pace has counted one request. */
     /* Uploads that share a thin line starve each other, and send much twice. */
@@ -201,15 +182,15 @@ static void refuse(struct controller *controller, const struct sample *sample)
         pace_overlook(&controller->pace, sample->result->rest);
     /* Refusals in a row have the same requests in flight, whatever their cause. */
     double rate = controller->last_succeeded ? pace_rate_to_explain(&controller->pace, request) : 0;
-    bool is_its_own =
-        sample->is_only
-            ? controller->waits_alone || is_refused_alone(controller, sample)
-            : controller->waits_alone && pace_is_calm(&controller->pace, sample->now_ms);
-    if (is_its_own || window_refused(&controller->window, window_limits_of(sample->options),
-                                     request, rate, sample->now_ms))
+    if (controller->is_own || window_refused(&controller->window, window_limits_of(sample->options),
+                                             request, rate, sample->now_ms))
         pace_overlook(&controller->pace, 1);
     else
         pace_refused(&controller->pace, request, sample->now_ms);
+    /* Its first refusal was no sign of a limit either. */
+    if (controller->is_own && !has_limit(controller, sample) &&
+        is_refused_alone(controller, sample))
+        controller_forget_limits(controller, sample->options);
 }
 
 /* Failures are often quicker than successes, and then only seem to come in a row. */
@@ -219,8 +200,12 @@ static bool success_may_come(const struct controller *controller, const struct s
     if (sample->options->guarantee == AT_MOST_ONCE &&
         attempt_may_have_arrived(sample->result->attempt))
         return false;
-    return sample->message->request.others > 0 && sample->result->attempt->status != 0 &&
-           !breaker_is_open(&controller->breaker) &&
+    /* Where most messages fail, the circuit would otherwise open several times a second. */
+    bool has_just_closed =
+        sample->now_ms - controller->breaker.circuit.since_ms < PATIENCE_MS_MAX &&
+        sample->options->type != PUBLISHER_LINK;
+    return (sample->message->request.others > 0 || has_just_closed) &&
+           sample->result->attempt->status != 0 && !breaker_is_open(&controller->breaker) &&
            controller->breaker.circuit.failures < FAILURES_MAX &&
            has_lately_succeeded(controller, sample);
 }
@@ -232,8 +217,7 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
     struct breaker *breaker = &controller->breaker;
     const struct controller_message *message = sample->message;
     const struct attempt *attempt = sample->result->attempt;
-    struct breaker_options limits = breaker_options_of(sample->options);
-    bool fails_alone = message->failed_before && is_refused_alone(controller, sample) &&
+    bool fails_alone = message->past.failed && is_refused_alone(controller, sample) &&
                        attempt_may_have_arrived(attempt);
     /* Pub/Sub says so if a message is to blame. And there a few requests fail a whole backlog, of
      * which no message would be left to open the circuit. */
@@ -243,12 +227,13 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
                       sample->result->fault == FAULT_OF_TARGET ||
                       (sample->message->request.pause_ms != 0 && !controller->last_succeeded) ||
                       (points_at_target && breaker->circuit.failures > 0);
-    if (!is_certain && !points_at_target && message->failed_before && !breaker_is_open(breaker))
+    if (!is_certain && !points_at_target && message->past.failed &&
+        breaker->circuit.failures < BREAKER_FAILURES)
         return VERDICT_MESSAGE;
     if (success_may_come(controller, sample))
-        breaker_count(breaker);
+        breaker->circuit.failures++;
     else
-        breaker_failed(breaker, &limits, attempt, message->probe, random, sample->now_ms);
+        breaker_failed(breaker, sample->options, attempt, message->probe, random, sample->now_ms);
     if (breaker_is_open(breaker) || !has_lately_succeeded(controller, sample))
         pace_forget(&controller->pace); /* Waiting has not helped. */
     return is_certain || breaker_is_open(breaker) || breaker->circuit.failures >= BREAKER_FAILURES
@@ -276,10 +261,10 @@ static enum verdict judge(struct controller *controller, const struct sample *sa
     if (result->fault == FAULT_UNKNOWN && says_slower(controller, sample)) {
         if (is_refusal)
             refuse(controller, sample);
-        return VERDICT_SLOWER;
+        bool counts = controller->is_own && sample->message->past.holds >= FREE_REFUSALS &&
+                      is_refused_alone(controller, sample);
+        return counts ? VERDICT_MESSAGE : VERDICT_SLOWER;
     }
-    if (result->fault == FAULT_UNKNOWN && is_refusal && !attempt_means(result->attempt, MEANS_DOWN))
-        return VERDICT_MESSAGE;
     return fail(controller, sample, random);
 }
 
@@ -290,24 +275,18 @@ enum verdict controller_judge(struct controller *controller,
 {
     if (result->follows && controller->verdict != VERDICT_DELIVERED)
         return controller->verdict;
-    const struct sample sample = {.options = options,
-                                  .message = message,
-                                  .result = result,
-                                  .now_ms = now_ms,
-                                  .is_only = controller->refused_position == message->position};
+    const struct sample sample = {
+        .options = options, .message = message, .result = result, .now_ms = now_ms};
     if (controller->success_ms > now_ms) /* The clock was set back. */
-        controller->success_ms = now_ms;
-    note_suspect(controller, &sample);
+        controller->success_ms = controller->relented_ms = now_ms;
+    controller->is_own = is_own_refusal(controller, &sample);
     controller->verdict = judge(controller, &sample, random);
+    /* Pub/Sub refuses requests, not messages. And the first refusal in an outage is not a message's. */
+    controller->is_held = attempt_means(result->attempt, MEANS_REFUSED) &&
+                          options->type != PUBLISHER_PUBSUB &&
+                          (message->past.holds > 0 || controller->verdict == VERDICT_SLOWER);
     controller->last_succeeded = controller->verdict == VERDICT_DELIVERED;
     return controller->verdict;
-}
-
-void controller_probe_failed(struct controller *controller, const struct publisher_options *options,
-                             const struct attempt *attempt, uint64_t random, uint64_t now_ms)
-{
-    struct breaker_options limits = breaker_options_of(options);
-    breaker_failed(&controller->breaker, &limits, attempt, true, random, now_ms);
 }
 
 /* ---- Life ---- */
@@ -336,6 +315,6 @@ void controller_reset(struct controller *controller, uint64_t now_ms)
     breaker_close(&controller->breaker, now_ms);
     pace_forget(&controller->pace);
     controller->window = (struct window){0};
-    controller->success_ms = 0;
+    controller->success_ms = controller->relented_ms = 0;
     controller->request_bytes = 0;
 }

@@ -6,8 +6,8 @@
  *                    opens (breaker.h).
  *   "slower"         429; 503 and time-outs between successes. The target gets fewer requests at
  *                    once (window.h) or in a second (pace.h), if that helps.
- *   "not this one"   400, 413, 422; any other failure while the circuit stays closed. Only this
- *                    uses up attempts, and it holds no other message back.
+ *   "not this one"   400, 413, 422; any other failure while the circuit stays closed; refusals
+ *                    that go on while other messages arrive. Only this uses up attempts.
  *
  * Times are wall-clock milliseconds. Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_CONTROLLER_H
@@ -15,6 +15,7 @@
 
 #include "breaker.h"
 #include "pace.h"
+#include "storage/model/attempt.h"
 #include "target.h"
 #include "window.h"
 
@@ -30,24 +31,20 @@ struct controller {
     struct pace pace;
     struct window window;
     uint64_t success_ms;  /* Of the last one; 0: none. */
+    uint64_t relented_ms; /* Of the last one of a message that had been refused. */
     bool last_succeeded;  /* The last result. */
     enum verdict verdict; /* Of the last request, ... */
-    /* ... and whether it was refused again although the target has taken others since. */
-    bool suspects;
-    bool waits_alone;          /* Its refusal and Retry-After hold no other message. */
-    uint64_t refused_position; /* Of the last message that was refused. */
-    size_t request_bytes;      /* What the line of a link is found to take; 0: not known. */
+    bool is_held;         /* ... whether it is one more refusal in a row, ... */
+    bool is_own; /* ... and whether its message was refused again although others have arrived. */
+    size_t request_bytes; /* What the line of a link is found to take; 0: not known. */
 };
 
 /* A message whose request has ended. */
 struct controller_message {
-    uint64_t position;
     struct paced_request request;
-    bool probe;         /* It was sent while the circuit was open. */
-    bool ordered;       /* Others wait behind it. */
-    bool failed_before; /* At the target, other than by a refusal. */
-    uint32_t holds;     /* How often in a row it was a suspect. */
-    uint64_t tried_ms;  /* Its previous attempt; 0: none. */
+    bool probe;   /* It was sent while the circuit was open. */
+    bool ordered; /* Others wait behind it. */
+    struct past_attempts past;
 };
 
 /* Continues with the circuit from the log, which is copied. */
@@ -86,10 +83,6 @@ enum verdict controller_judge(struct controller *controller,
                               const struct publisher_options *options,
                               const struct controller_message *message,
                               const struct target_result *result, uint64_t random, uint64_t now_ms);
-
-/* Takes the failure of a request without messages, for which only the target can be to blame. */
-void controller_probe_failed(struct controller *controller, const struct publisher_options *options,
-                             const struct attempt *attempt, uint64_t random, uint64_t now_ms);
 
 /* Returns whether the target says "not this one" in so many words. */
 bool controller_is_rejection(const struct target_result *result);

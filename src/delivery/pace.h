@@ -55,11 +55,6 @@ static inline bool pace_is_free(const struct pace *pace)
 {
     return pace->base == 0 && !pace_backs_off(pace);
 }
-/* Returns whether it is free because refusals are rare. */
-static inline bool pace_is_calm(const struct pace *pace, uint64_t now_ms)
-{
-    return pace_is_free(pace) && (double)now_ms >= pace->knee_ms;
-}
 /* Returns requests a second; 0: no limit. */
 double pace_rate(const struct pace *pace, uint64_t now_ms);
 /* Returns when the next request may be sent: now_ms if it may now. */

@@ -123,6 +123,7 @@ struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed)
     pipeline->feed.from = view->next;
     pipeline->feed.last_position = view->last_position;
     pipeline->retries.first_due_ms = view->first_due_ms;
+    outage_note_untried(pipeline, 0);
     pipeline->throttle.until_ms = view->throttled_until_ms;
     pipeline->random = (seed ^ view->publisher.id * 0x9E3779B97F4A7C15u) | 1u;
     controller_init(&pipeline->controller, &view->circuit, view->last_delivered_ms);
@@ -223,6 +224,8 @@ void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms)
     if (retries->replan.read_ms != 0 &&
         (retries->replan.from_ms == 0 || retries->replan.read_ms < retries->replan.from_ms))
         retries->replan.from_ms = retries->replan.read_ms;
+    if (retries->untried.read_ms != 0)
+        outage_note_untried(pipeline, retries->untried.read_ms);
     prefetch_queue_empty(&retries->due);
 }
 
@@ -315,6 +318,7 @@ void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms)
 {
     pipeline_drop_due(pipeline, now_ms);
     pipeline_due_at(pipeline, now_ms);
+    outage_note_untried(pipeline, now_ms);
     pending_invalidate(&pipeline->retries.read);
     pending_invalidate(&pipeline->retries.intent);
     pipeline_distrust_memory(pipeline);

@@ -62,6 +62,12 @@ struct parked_read {
 };
 enum { PIPELINE_KEYS_PAGE = 256 };
 
+struct pipeline_unpark {
+    struct command_unpark command;
+    uint32_t batch;
+    bool expires; /* Like grant_expires. */
+};
+
 /* Positions that the centre of a link has lost. */
 struct link_loss {
     uint64_t from;
@@ -87,13 +93,11 @@ struct pipeline_effects {
     uint64_t *intent;
     uint32_t intent_count;
     struct command_grant grant; /* If it examines anything. */
-    struct command_unpark *unparks;
-    uint32_t *unpark_batches;
+    struct pipeline_unpark *unparks;
     uint32_t unpark_count;
-    /* The messages that such a command opens have expired. Their outcomes must follow it in the same
+    /* The messages that the grant opens have expired. Their outcomes must follow it in the same
      * entry of the log: pipeline_expired_attempt(). */
     bool grant_expires;
-    bool *unpark_expires;
     const struct link_loss *replay; /* Its delivered messages are to be replayed; NULL: none. */
     enum link_news news;
     /* These two are not answered. */

@@ -34,9 +34,9 @@ static void batch_settled(struct pipeline *pipeline, uint32_t batch, uint64_t no
         if (slot->batch != batch)
             continue;
         if (slot->withdrawn)
-            pipeline_due_at(pipeline, now_ms);
-        else if (slot->outcome.state == DELIVERY_RETRYING)
-            pipeline_due_at(pipeline, slot->outcome.next_attempt_ms);
+            outage_note_untried(pipeline, now_ms);
+        if (slot->withdrawn || slot->outcome.state == DELIVERY_RETRYING)
+            pipeline_due_at(pipeline, slot->withdrawn ? now_ms : slot->outcome.next_attempt_ms);
         sequence_settled(pipeline, slot, now_ms);
         slots_release(&pipeline->slots, slot);
     }

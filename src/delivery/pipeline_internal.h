@@ -49,8 +49,6 @@
 
 enum {
     GRANTS_MAX = 2,          /* In flight at once. */
-    PARKED_KEYS = 16,        /* Keys that are unparked at once. */
-    PARKED_READ = 32,        /* Parked messages read at once, or as many as a request takes. */
     EXPIRED_MAX = 256,       /* In one grant. */
     ERROR_BACKOFF_MS = 1000, /* After a failed read or a refused command. */
 };
@@ -92,6 +90,11 @@ struct retries {
         uint64_t from_ms;  /* Due time of the next one; 0: all are done. */
         uint64_t read_ms;  /* from_ms of the last read; 0: it was for messages that are due. */
     } replan;
+    /* The search for probes among messages that were withdrawn, or that a user sends again. */
+    struct {
+        uint64_t from_ms; /* None is due earlier; 0: there is none. */
+        uint64_t read_ms; /* from_ms of the last read; 0: that was for other messages. */
+    } untried;
 };
 
 /* One key whose parked messages are being sent. */
@@ -109,15 +112,6 @@ struct parked_key {
     uint32_t examined; /* ... which covers so many messages ... */
     uint64_t *open;    /* ... and opens these. */
     uint32_t open_capacity;
-};
-
-/* The keys that are being unparked, and the memory of their effects. */
-struct unparking {
-    struct parked_key *keys[PARKED_KEYS]; /* Allocated when first used. */
-    struct command_unpark unparks[PARKED_KEYS];
-    uint32_t unpark_batches[PARKED_KEYS];
-    bool unpark_expires[PARKED_KEYS];
-    struct parked_read parked_reads[PARKED_KEYS];
 };
 
 /* What a link has learned from failures since its last success. */
@@ -148,9 +142,13 @@ struct pipeline {
 
     struct feed feed;
     struct retries retries;
-    struct {
-        struct unparking *work; /* Allocated when first used. */
-        uint32_t count;         /* Keys that are not PARKED_KEY_UNUSED. */
+    struct parked {
+        struct parked_key *keys;
+        uint32_t capacity; /* Of the keys, and of their effects. */
+        uint32_t count;    /* Keys that are not PARKED_KEY_UNUSED. */
+        uint32_t reading;  /* Those that are PARKED_KEY_READING, during a step. */
+        struct pipeline_unpark *unparks;
+        struct parked_read *reads;
         struct parked_cache cache;
     } parked;
     struct slots slots;
@@ -184,12 +182,8 @@ struct pipeline {
         bool changed;      /* Must be logged. */
     } throttle;
     struct {
-        uint64_t probed_ms;    /* When the last probe failed; 0: not known. */
-        bool probed_retry;     /* Its message had failed before. */
-        bool probed_aged;      /* Its message may have been refused for its age. */
-        bool is_inherited;     /* The circuit was opened by an earlier leader. */
-        uint32_t early_probes; /* Those that did not wait for the backoff. */
-        uint64_t check_ms;     /* Of the next connection check; 0: none is planned. */
+        bool is_inherited; /* The circuit was opened by an earlier leader. */
+        uint64_t check_ms; /* Of the next connection check; 0: none is planned. */
         enum { CHECK_NONE, CHECK_DUE, CHECK_SENT, CHECK_CONNECTED } check;
     } outage;
     struct {
@@ -350,14 +344,14 @@ void erased_release(struct pipeline *pipeline, uint64_t now_ms);
 
 /* ---- pipeline_outage.c ---- */
 
-/* Brings the next probe forward if a new message waits, and plans connection checks. Returns when to
- * step for the next check; 0: never. */
+/* Plans probes and connection checks. Returns when to step for the next one; 0: never. */
 uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms);
 /* Opens the message that is the probe. */
 void outage_probe(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
 /* Notes a result, which may have opened or closed the circuit. */
-void outage_note(struct pipeline *pipeline, const struct slot *slot, const struct attempt *attempt,
-                 bool was_open, uint64_t now_ms);
+void outage_note(struct pipeline *pipeline, bool was_open, uint64_t now_ms);
+/* Notes that untried messages have become due at about this time. */
+void outage_note_untried(struct pipeline *pipeline, uint64_t due_ms);
 /* Fills in the connection check that is due. */
 void outage_send_check(struct pipeline *pipeline, struct delivery_send *ret_send);
 void outage_check_ended(struct pipeline *pipeline, const struct target_result *result,

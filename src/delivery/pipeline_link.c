@@ -266,8 +266,8 @@ static void beat_failed(struct pipeline *pipeline, const struct attempt *attempt
     const struct publisher_options *options = &pipeline->options;
     bool was_open = pipeline_in_outage(pipeline);
     note_failure(pipeline, attempt);
-    controller_probe_failed(&pipeline->controller, options, attempt, random_next(&pipeline->random),
-                            now_ms);
+    breaker_failed(&pipeline->controller.breaker, options, attempt, true,
+                   random_next(&pipeline->random), now_ms);
     bool is_open = pipeline_in_outage(pipeline);
     if (is_open && !was_open)
         pipeline_metrics(pipeline)->circuits++;

@@ -78,9 +78,7 @@ void pipeline_take_open(struct pipeline *pipeline, int code, const struct prefet
         shared_message_unref(slot->shared);
         slot->shared = shared_message_ref(messages[i].shared);
         slot->budget_from = messages[i].budget_from;
-        slot->holds = messages[i].holds;
-        slot->tried_ms = messages[i].tried_ms;
-        slot->failed = messages[i].failed;
+        slot->past = messages[i].past;
         slot->replay_id = messages[i].replay_id;
         slot->doubt |= messages[i].doubt;
         slot->undecided = messages[i].undecided;
@@ -153,33 +151,40 @@ void pipeline_take_feed(struct pipeline *pipeline, int code, const struct prefet
 
 /* ---- Retries ---- */
 
-/* Reads messages that are due, else those that an update has made due. */
+/* Reads messages that are due, else those that an update has made due. Between planned probes it
+ * reads only untried ones. */
 static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                      struct pipeline_effects *effects)
 {
     struct retries *retries = &pipeline->retries;
     bool due = retries->first_due_ms != 0 && retries->first_due_ms <= now_ms;
+    const struct breaker *breaker = &pipeline->controller.breaker;
+    bool probes = breaker_is_open(breaker) && !pipeline->expiry.sweeps;
+    bool untried = probes && breaker->untried_ms != 0 && retries->untried.from_ms != 0;
+    bool any = (due || retries->replan.from_ms != 0) &&
+               !(probes && now_ms < breaker->circuit.next_probe_ms);
     if (pending_in_flight(&retries->read) || pending_in_flight(&retries->intent) ||
-        retries->due.count > 0 || most == 0 || (!due && retries->replan.from_ms == 0))
+        retries->due.count > 0 || most == 0 || !(untried || any))
         return;
     pending_begin(&retries->read);
     effects->read_due = true;
     effects->due_count = most;
-    if (due) {
-        retries->replan.read_ms = 0;
+    effects->due = (struct due_range){.upto_ms = now_ms, .in_order = sequence_may_wait(pipeline)};
+    retries->replan.read_ms = retries->untried.read_ms = 0;
+    if (untried) {
+        effects->due.untried = true;
+        effects->due.from_ms = retries->untried.read_ms = retries->untried.from_ms;
+        effects->due.since_ms = breaker->circuit.since_ms;
+    } else if (due) {
         retries->first_due_ms = 0; /* The result has the next one. */
-        effects->due =
-            (struct due_range){.upto_ms = now_ms, .in_order = sequence_may_wait(pipeline)};
-        return;
+    } else {
+        if (retries->replan.since_ms == 0)
+            retries->replan.since_ms = now_ms;
+        effects->due.from_ms = retries->replan.read_ms = retries->replan.from_ms;
+        effects->due.upto_ms = UINT64_MAX;
+        effects->due.since_ms = retries->replan.since_ms;
+        effects->due.now_ms = now_ms;
     }
-    retries->replan.read_ms = retries->replan.from_ms;
-    if (retries->replan.since_ms == 0)
-        retries->replan.since_ms = now_ms;
-    effects->due = (struct due_range){.from_ms = retries->replan.from_ms,
-                                      .upto_ms = UINT64_MAX,
-                                      .since_ms = retries->replan.since_ms,
-                                      .now_ms = now_ms,
-                                      .in_order = sequence_may_wait(pipeline)};
 }
 
 void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetched *messages,
@@ -205,6 +210,8 @@ void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetc
     }
     if (next_due_ms != 0)
         pipeline_due_at(pipeline, next_due_ms);
+    if (retries->untried.read_ms != 0 && retries->untried.from_ms == retries->untried.read_ms)
+        retries->untried.from_ms = next_due_ms <= now_ms ? next_due_ms : 0;
     if (retries->replan.read_ms != 0 && retries->replan.from_ms == retries->replan.read_ms)
         retries->replan.from_ms = next_due_ms;
 }
@@ -217,8 +224,9 @@ void pipeline_read(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     /* A link has one request under way, so the next one must be in hand as a whole. */
     if (want > BOUND_FEED_MESSAGES && !pipeline_is_link(pipeline))
         want = BOUND_FEED_MESSAGES;
-    if (pipeline_in_outage(pipeline))
-        want = 1; /* For a probe. */
+    /* One is enough for a probe, unless those before it had to be parked. */
+    if (pipeline_in_outage(pipeline) && effects->grant.parked_count == 0)
+        want = 1;
     if (pipeline->expiry.more)
         want = 2 * EXPIRED_MAX;
     read_feed(pipeline, want, effects);

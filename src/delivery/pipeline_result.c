@@ -27,7 +27,8 @@
 enum {
     /* An attempt that got no connection costs the target nothing. */
     RECONNECT_SECONDS_MAX = 15,
-    REFUSED_AGAIN_MS = 250, /* Doubled each time that the message is a suspect. */
+    REFUSED_AGAIN_MS = 250, /* Doubled each time that the message is refused again. */
+    PAUSES_OF_MESSAGE = 3,  /* So many of its own Retry-After hold the whole publisher. */
 };
 
 static uint64_t expires_ms(const struct pipeline *pipeline, const struct slot *slot,
@@ -89,22 +90,18 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
         .duration_ms = result->attempt->duration_ms,
         .pause_ms =
             result->hold_until_ms > now_ms ? (uint32_t)(result->hold_until_ms - now_ms) : 0};
-    const struct controller_message message = {.position = slot->position,
-                                               .request = request,
-                                               .probe = slot->probe,
-                                               .ordered = slot->ordered,
-                                               .failed_before = slot->failed,
-                                               .holds = slot->holds,
-                                               .tried_ms = slot->tried_ms};
+    const struct controller_message message = {
+        .request = request, .probe = slot->probe, .ordered = slot->ordered, .past = slot->past};
     bool was_open = pipeline_in_outage(pipeline);
     enum verdict verdict = controller_judge(&pipeline->controller, &pipeline->options, &message,
                                             result, random_next(&pipeline->random), now_ms);
-    outage_note(pipeline, slot, result->attempt, was_open, now_ms);
+    outage_note(pipeline, was_open, now_ms);
     if (pipeline_is_link(pipeline))
         link_request_judged(pipeline, result, now_ms);
     if (verdict == VERDICT_SLOWER)
         throttled_rate_note(&pipeline->throttled, now_ms);
-    if (result->hold_until_ms > now_ms && !pipeline->controller.waits_alone)
+    if (result->hold_until_ms > now_ms &&
+        !(pipeline->controller.is_own && slot->past.holds >= PAUSES_OF_MESSAGE))
         hold_publisher(pipeline, result->hold_until_ms);
     if (verdict != VERDICT_DELIVERED && result->attempt->status == 410 &&
         !pipeline_is_link(pipeline) && result->fault != FAULT_OF_MESSAGE &&
@@ -120,18 +117,22 @@ static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enu
     const struct attempt *attempt = &slot->outcome.attempt;
     uint32_t seconds_max = pipeline->options.retry_seconds_max;
     uint32_t failures = controller->breaker.circuit.failures;
+    uint32_t used = budget_used(attempt->number, slot->budget_from);
     /* The circuit holds it, and may close at any time. */
     if (verdict == VERDICT_GONE && pipeline_in_outage(pipeline))
         return BREAKER_FIRST_PROBE_MS / 2;
     /* The next failures will show whether this is an outage. */
-    if (verdict == VERDICT_GONE && !slot->failed && !attempt_had_no_connection(attempt))
+    if (verdict == VERDICT_GONE && !slot->past.failed && !attempt_had_no_connection(attempt))
         return backoff_ms(1, pipeline->options.retry_seconds,
                           failures < BREAKER_FAILURES ? failures : 1,
                           random_next(&pipeline->random));
-    if (verdict == VERDICT_SLOWER && attempt_means(attempt, MEANS_REFUSED)) {
-        if (!controller->suspects && (slot->tried_ms == 0 || !pace_is_free(&controller->pace)))
+    if (verdict == VERDICT_SLOWER && attempt_means(attempt, MEANS_REFUSED) &&
+        !(controller->is_own && used > 1)) {
+        bool keeps_turn = slot->past.holds == 0 || pipeline->options.ordering == ORDERING_STRICT;
+        if (slot->past.tried_ms == 0 || (keeps_turn && !pace_is_free(&controller->pace)))
             return 0; /* The pace decides. */
-        uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS << (slot->holds < 20 ? slot->holds : 20);
+        uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS
+                              << (slot->past.holds < 20 ? slot->past.holds : 20);
         uint64_t most_ms = (uint64_t)pipeline->options.retry_seconds * 1000u;
         uint64_t wait_ms = doubled_ms < most_ms ? doubled_ms : most_ms;
         /* Whole seconds would meet the end of a quota each time. */
@@ -139,8 +140,7 @@ static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enu
     }
     if (attempt_had_no_connection(attempt) && seconds_max > RECONNECT_SECONDS_MAX)
         seconds_max = RECONNECT_SECONDS_MAX;
-    return backoff_ms(pipeline->options.retry_seconds, seconds_max,
-                      budget_used(attempt->number, slot->budget_from),
+    return backoff_ms(pipeline->options.retry_seconds, seconds_max, used,
                       random_next(&pipeline->random));
 }
 
@@ -150,7 +150,7 @@ static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, enu
 {
     uint64_t next_ms = now_ms + delay_ms(pipeline, slot, verdict);
     /* If it went first after each pause, it might begin the next one before any other is sent. */
-    if (hold_until_ms != 0 && slot->tried_ms != 0)
+    if (hold_until_ms != 0 && slot->past.tried_ms != 0)
         hold_until_ms += REFUSED_AGAIN_MS;
     next_ms = next_ms < hold_until_ms ? hold_until_ms : next_ms;
     uint64_t latest_ms = expires_ms(pipeline, slot, now_ms);
@@ -163,8 +163,8 @@ static bool follows_jump(const struct pipeline *pipeline, const struct slot *slo
 {
     enum { SKEW_MS = 60 * 1000 }; /* The last leader's clock may just have been a little ahead. */
     uint64_t upto_ms = pipeline->restrictions->trusted_upto_ms;
-    return slot->tried_ms > now_ms + SKEW_MS ||
-           (slot->tried_ms != 0 && slot->tried_ms <= upto_ms && upto_ms < now_ms);
+    return slot->past.tried_ms > now_ms + SKEW_MS ||
+           (slot->past.tried_ms != 0 && slot->past.tried_ms <= upto_ms && upto_ms < now_ms);
 }
 
 /* Without a result, the failure says nothing about the target that the message goes to next. */
@@ -189,7 +189,7 @@ static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict ve
         at_once ? now_ms : retry_ms(pipeline, slot, verdict, result->hold_until_ms, now_ms);
     outcome->uncounted = verdict != VERDICT_MESSAGE ||
                          (fault != FAULT_OF_MESSAGE && follows_jump(pipeline, slot, now_ms));
-    outcome->held = !at_once && pipeline->controller.suspects;
+    outcome->held = !at_once && pipeline->controller.is_held;
     bool last = budget_used(attempt->number, slot->budget_from) >= pipeline->options.max_attempts ||
                 fault == FAULT_OF_MESSAGE;
     if (!outcome->uncounted && last && !(slot->ordered && pipeline->order.stuck_blocks))

@@ -201,9 +201,7 @@ static struct slot *take_slot(struct pipeline *pipeline, const struct prefetched
     slot->shared = message->shared;
     slot->attempt = message->attempts + 1;
     slot->budget_from = message->budget_from;
-    slot->holds = message->holds;
-    slot->tried_ms = message->tried_ms;
-    slot->failed = message->failed;
+    slot->past = message->past;
     slot->replay_id = message->replay_id;
     slot->doubt = message->doubt;
     slot->undecided = message->undecided;
@@ -268,14 +266,14 @@ static uint32_t propose_new(struct pipeline *pipeline, uint32_t most, uint64_t n
     return pipeline->slots.window - before;
 }
 
-/* Retries go first. They take turns with new messages while the target refuses, if they may hang
- * again, and once a retry has failed too, so that they hold no good one back. */
+/* Retries go first. They take turns with new messages while the target refuses, and if they may
+ * fail again, so that they hold no good one back. */
 static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                             struct pipeline_effects *effects)
 {
     const struct prefetch_queue *due = &pipeline->retries.due;
     const struct prefetched *first = due->count > 0 ? prefetch_queue_at(due, 0) : NULL;
-    bool takes_turns = first != NULL && ((first->failed && (first->doubt || first->attempts > 1)) ||
+    bool takes_turns = first != NULL && (first->past.failed || first->past.holds > 1 ||
                                          pace_backs_off(&pipeline->controller.pace));
     bool new_first = takes_turns && pipeline->new_first;
     if (most > 0 && !pipeline->feed.grant_waits)
@@ -376,7 +374,7 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
     pipeline->feed.grant_waits = grant_waits(pipeline);
     bool stopped = pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining;
     bool is_unwanted = stopped || pipeline->demand.is_absent;
-    uint64_t check_ms = outage_plan(pipeline, is_unwanted, now_ms);
+    uint64_t outage_ms = outage_plan(pipeline, is_unwanted, now_ms);
     uint64_t until_ms = held_until_ms(pipeline, now_ms);
     bool held = is_unwanted || until_ms > 0;
     bool has_sequences = controller_sends_batches(&pipeline->options);
@@ -388,12 +386,12 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
     log_target(pipeline, effects);
     if (held) {
         hold(pipeline, stopped, is_unwanted ? 0 : until_ms, now_ms, effects);
-        wake_at(effects, check_ms, now_ms);
     } else if (now_ms < pipeline->backoff_until_ms) {
         effects->wake_ms = pipeline->backoff_until_ms;
     } else if (!pipeline_reload(pipeline, effects)) {
         open_messages(pipeline, now_ms, effects);
     }
+    wake_at(effects, outage_ms, now_ms);
     wake_at(effects, link_step(pipeline, is_unwanted, now_ms, effects), now_ms);
 }
 

@@ -4,13 +4,19 @@
  *                                   ^                                 |
  *                                   +------------ delivered ----------+
  *
- * Under ORDERING_KEY several keys are unparked at once, each with one open sequence. After a change
+ * Under ORDERING_KEY max_in_flight keys are unparked at once, each with one open sequence. After a change
  * to another ordering, messages that are still parked go before all new ones, in the order of the
  * keys' first positions: as many as may be in flight with ORDERING_NONE, one at a time with
  * ORDERING_STRICT. */
 #include "pipeline_internal.h"
 
 #include <stdlib.h>
+
+enum {
+    PARKED_READ = 32,                        /* Messages of a key that are read at once, ... */
+    PARKED_AHEAD = 2 * BOUND_OPEN_POSITIONS, /* ... unless all keys together would have more. */
+    PARKED_READS = 64, /* In flight at once: all publishers share BOUND_READS. */
+};
 
 static bool by_key(const struct pipeline *pipeline)
 {
@@ -32,29 +38,31 @@ bool unpark_comes_first(const struct pipeline *pipeline)
 /* Returns the first key in use from index *at on and sets *at behind it, or returns NULL. */
 static struct parked_key *next_key(const struct pipeline *pipeline, uint32_t *at)
 {
-    while (pipeline->parked.work != NULL && *at < PARKED_KEYS) {
-        struct parked_key *key = pipeline->parked.work->keys[(*at)++];
-        if (key != NULL && key->state != PARKED_KEY_UNUSED)
+    while (pipeline->parked.count > 0 && *at < pipeline->parked.capacity) {
+        struct parked_key *key = &pipeline->parked.keys[(*at)++];
+        if (key->state != PARKED_KEY_UNUSED)
             return key;
     }
     return NULL;
 }
 
-/* Expects that fewer than PARKED_KEYS are in use. */
 static void begin(struct pipeline *pipeline, uint64_t key, uint64_t from)
 {
-    uint32_t i = 0;
-    if (pipeline->parked.work == NULL)
-        pipeline->parked.work = memory_new_zeroed(1, sizeof(struct unparking));
-    struct parked_key **keys = pipeline->parked.work->keys;
-    while (keys[i] != NULL && keys[i]->state != PARKED_KEY_UNUSED)
-        i++;
-    if (keys[i] == NULL)
-        keys[i] = memory_new_zeroed(1, sizeof *keys[i]);
-    keys[i]->state = PARKED_KEY_READY;
-    keys[i]->key = key;
-    keys[i]->from = from;
-    pipeline->parked.count++;
+    struct parked *parked = &pipeline->parked;
+    if (parked->count == parked->capacity) {
+        size_t count = ++parked->capacity;
+        parked->keys = memory_resize(parked->keys, count * sizeof *parked->keys);
+        parked->unparks = memory_resize(parked->unparks, count * sizeof *parked->unparks);
+        parked->reads = memory_resize(parked->reads, count * sizeof *parked->reads);
+        parked->keys[parked->count] = (struct parked_key){0};
+    }
+    struct parked_key *unused = parked->keys;
+    while (unused->state != PARKED_KEY_UNUSED)
+        unused++;
+    unused->state = PARKED_KEY_READY;
+    unused->key = key;
+    unused->from = from;
+    parked->count++;
 }
 
 static void end(struct pipeline *pipeline, struct parked_key *key)
@@ -75,10 +83,12 @@ static void end_after_error(struct pipeline *pipeline, struct parked_key *key, u
 
 static void begin_all(struct pipeline *pipeline)
 {
+    bool probes = pipeline_in_outage(pipeline) && !pipeline->expiry.sweeps;
     struct order_key *entry;
     if (unpark_comes_first(pipeline) && pipeline->parked.count == 0)
         begin(pipeline, 0, 0);
-    while (by_key(pipeline) && pipeline->parked.count < PARKED_KEYS &&
+    while (by_key(pipeline) &&
+           pipeline->parked.count < (probes ? 1 : pipeline->options.max_in_flight) &&
            (entry = order_unpark_begin(&pipeline->order)) != NULL)
         begin(pipeline, entry->key, entry->first_parked);
 }
@@ -106,14 +116,17 @@ static bool is_blocked(const struct pipeline *pipeline, const struct parked_key 
 /* Returns how many messages of a key are read, and at most opened, at once. */
 static uint32_t read_count(const struct pipeline *pipeline)
 {
-    return sequence_max(pipeline) > PARKED_READ ? sequence_max(pipeline) : PARKED_READ;
+    uint32_t share = PARKED_AHEAD / pipeline->parked.count;
+    uint32_t count = share < PARKED_READ ? share : PARKED_READ;
+    return sequence_max(pipeline) > count ? sequence_max(pipeline) : count;
 }
 
 static void read_messages(struct pipeline *pipeline, struct parked_key *key,
                           struct pipeline_effects *effects)
 {
     key->state = PARKED_KEY_READING;
-    effects->parked_reads = pipeline->parked.work->parked_reads;
+    pipeline->parked.reading++;
+    effects->parked_reads = pipeline->parked.reads;
     effects->parked_reads[effects->parked_read_count++] =
         (struct parked_read){.key = key->key, .from = key->from, .count = read_count(pipeline)};
 }
@@ -135,8 +148,8 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
         key->open = memory_resize(key->open, most * sizeof *key->open);
     }
     uint32_t batch = pipeline_batch(pipeline);
-    uint32_t i = effects->unpark_count++;
-    struct command_unpark *unpark = &pipeline->parked.work->unparks[i];
+    struct pipeline_unpark *effect = &pipeline->parked.unparks[effects->unpark_count++];
+    struct command_unpark *unpark = &effect->command;
     *unpark = (struct command_unpark){.publisher_id = pipeline->id,
                                       .key = key->key,
                                       .from = prefetch_queue_at(messages, 0)->position,
@@ -159,14 +172,11 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
     }
     if (expires)
         expiry_count(pipeline, unpark->open_count);
-    pipeline->parked.work->unpark_expires[i] = expires && unpark->open_count > 0;
-    effects->unpark_expires = pipeline->parked.work->unpark_expires;
+    effect->expires = expires && unpark->open_count > 0;
+    effect->batch = key->batch = batch;
     key->state = PARKED_KEY_PROPOSED;
-    key->batch = batch;
     key->examined = unpark->examined;
-    pipeline->parked.work->unpark_batches[i] = batch;
-    effects->unparks = pipeline->parked.work->unparks;
-    effects->unpark_batches = pipeline->parked.work->unpark_batches;
+    effects->unparks = pipeline->parked.unparks;
 }
 
 /* Takes the key's messages from the cache, if all of them are there. */
@@ -187,7 +197,7 @@ static uint32_t step_key(struct pipeline *pipeline, struct parked_key *key, uint
         return room;
     if (key->messages.count == 0 && !take_cached(pipeline, key)) {
         /* The store lacks what a grant in flight parks. */
-        if (!pending_in_flight(&pipeline->feed.grant))
+        if (!pending_in_flight(&pipeline->feed.grant) && pipeline->parked.reading < PARKED_READS)
             read_messages(pipeline, key, effects);
         return room;
     }
@@ -203,7 +213,9 @@ void unpark_step(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                  struct pipeline_effects *effects)
 {
     struct parked_key *key;
+    pipeline->parked.reading = 0;
     for (uint32_t at = 0; (key = next_key(pipeline, &at)) != NULL;) {
+        pipeline->parked.reading += key->state == PARKED_KEY_READING;
         if (is_blocked(pipeline, key))
             end(pipeline, key);
     }
@@ -237,8 +249,9 @@ void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code, uint64_
         key->state = PARKED_KEY_READY;
         order_unparked(order, key->key, key->examined);
         const struct order_key *entry = order_find(order, key->key);
-        if ((entry != NULL && entry->parked == 0) ||
-            (!by_key(pipeline) && (key->messages.count == 0 || strictly(pipeline))))
+        /* Keys that wait for a place take turns with those that have one. */
+        if ((entry != NULL && entry->parked == 0) || strictly(pipeline) ||
+            (key->messages.count == 0 && (!by_key(pipeline) || order->list_count > 0)))
             end(pipeline, key);
     }
 }
@@ -285,13 +298,11 @@ void unpark_stop(struct pipeline *pipeline)
 void unpark_close(struct pipeline *pipeline)
 {
     parked_cache_empty(&pipeline->parked.cache);
-    struct unparking *work = pipeline->parked.work;
-    for (uint32_t i = 0; work != NULL && i < PARKED_KEYS; i++) {
-        if (work->keys[i] == NULL)
-            continue;
-        prefetch_queue_close(&work->keys[i]->messages);
-        free(work->keys[i]->open);
-        free(work->keys[i]);
+    for (uint32_t i = 0; i < pipeline->parked.capacity; i++) {
+        prefetch_queue_close(&pipeline->parked.keys[i].messages);
+        free(pipeline->parked.keys[i].open);
     }
-    free(work);
+    free(pipeline->parked.keys);
+    free(pipeline->parked.unparks);
+    free(pipeline->parked.reads);
 }

@@ -5,6 +5,7 @@
 #define POSTOFFICE_DELIVERY_PREFETCH_QUEUE_H
 
 #include "shared_message.h"
+#include "storage/model/attempt.h"
 
 /* A message for one publisher. Without `shared` it stands for positions that are only counted: a
  * range that the filter excludes, or one message that was discarded before its turn. */
@@ -14,17 +15,15 @@ struct prefetched {
     uint32_t examined;    /* Number of positions that it stands for. */
     uint32_t attempts;    /* Made so far. */
     uint32_t budget_from; /* Attempts before the last manual retry. */
-    uint32_t holds;       /* Refusals in a row while other messages arrived. */
-    uint64_t tried_ms;    /* As in struct feed_item, ... */
-    bool failed;          /* ... and so is this. */
-    uint32_t replay_id;   /* 0: none. */
-    uint64_t key;         /* key_hash(); 0: none. */
-    bool doubt;           /* An earlier attempt may have arrived unseen. */
-    bool undecided;       /* One since the last manual retry or replay. */
-    bool ordered;         /* It counts in the publisher's order. */
-    bool follows;         /* A retry that must not go before the previous one. */
-    bool unwanted;        /* The filter excludes it; its key may be held. */
-    bool discarded;       /* Before its turn; `shared` is NULL. */
+    struct past_attempts past;
+    uint32_t replay_id; /* 0: none. */
+    uint64_t key;       /* key_hash(); 0: none. */
+    bool doubt;         /* An earlier attempt may have arrived unseen. */
+    bool undecided;     /* One since the last manual retry or replay. */
+    bool ordered;       /* It counts in the publisher's order. */
+    bool follows;       /* A retry that must not go before the previous one. */
+    bool unwanted;      /* The filter excludes it; its key may be held. */
+    bool discarded;     /* Before its turn; `shared` is NULL. */
 };
 
 /* Zero-initialised: empty. */

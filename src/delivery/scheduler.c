@@ -144,7 +144,8 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
         assert(publisher->sends >= ended);
         bool answered = attempt->class != ATTEMPT_TIMEOUT && !attempt_had_no_connection(attempt);
         if (sent && !result->follows && result->token < PIPELINE_BEAT_TOKEN)
-            scheduler_note_result(scheduler, publisher, answered, now_ms);
+            scheduler_note_result(scheduler, publisher, answered, attempt->class != ATTEMPT_OK,
+                                  now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - ended,
                                  sent ? answered : publisher->responsive);
         final = pipeline_report(publisher->pipeline, result, now_ms);
@@ -256,11 +257,11 @@ static void propose_all(struct scheduler *scheduler, struct delivery_publisher *
     propose_positions(scheduler, publisher, COMMAND_INTENT, PIPELINE_INTENT, effects->intent_batch,
                       effects->intent, effects->intent_count, now_ms);
     for (uint32_t i = 0; i < effects->unpark_count; i++) {
-        command_unpark_encode(&scheduler->command, now_ms, &effects->unparks[i]);
-        propose(scheduler, publisher, PIPELINE_UNPARK, effects->unpark_batches[i]);
-        if (effects->unpark_expires[i])
-            propose_expired(scheduler, publisher, effects->unparks[i].open,
-                            effects->unparks[i].open_count, now_ms);
+        command_unpark_encode(&scheduler->command, now_ms, &effects->unparks[i].command);
+        propose(scheduler, publisher, PIPELINE_UNPARK, effects->unparks[i].batch);
+        if (effects->unparks[i].expires)
+            propose_expired(scheduler, publisher, effects->unparks[i].command.open,
+                            effects->unparks[i].command.open_count, now_ms);
     }
     if (effects->grant.examined > 0) {
         command_grant_encode(&scheduler->command, now_ms, &effects->grant);

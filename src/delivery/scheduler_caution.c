@@ -3,7 +3,7 @@
  * A request that fails costs a new connection and a record in the store. When thousands of targets
  * go down at once, their whole windows would keep the node busy for many seconds. So a publisher
  * without a recent answer begins with a request or two, and the publishers whose targets gave no
- * answer take turns at a fixed rate. */
+ * answer take turns at a fixed rate. So do those whose probes get an error, apart from the others. */
 #include "scheduler_internal.h"
 
 enum {
@@ -25,18 +25,19 @@ void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_m
 }
 
 void scheduler_note_result(struct scheduler *scheduler, struct delivery_publisher *publisher,
-                           bool answered, uint64_t now_ms)
+                           bool answered, bool failed, uint64_t now_ms)
 {
     publisher->asked_ms = now_ms;
     publisher->turn_ms = 0;
-    if (answered) {
+    if (answered)
         publisher->answered_ms = now_ms;
+    bool probed = answered && failed && pipeline_in_outage(publisher->pipeline);
+    uint64_t *used_ms = probed ? &scheduler->probes_ms : &scheduler->failures_ms;
+    if (answered && !probed)
         return;
-    }
-    if (scheduler->failures_ms + FAILURES_BURST_MS < now_ms)
-        scheduler->failures_ms = now_ms - FAILURES_BURST_MS;
-    scheduler->failures_ms += FAILURE_MS;
-    publisher->turn_ms = scheduler->failures_ms;
+    if (*used_ms + FAILURES_BURST_MS < now_ms)
+        *used_ms = now_ms - FAILURES_BURST_MS;
+    publisher->turn_ms = *used_ms += FAILURE_MS;
 }
 
 uint32_t scheduler_requests_max(const struct scheduler *scheduler,

@@ -95,6 +95,7 @@ struct scheduler {
     size_t turn_bytes;
     bool behind;          /* The last turn ended before all publishers had acted. */
     uint64_t failures_ms; /* The last `turn_ms` that was given out. */
+    uint64_t probes_ms;   /* The same for probes that got an error. */
     uint32_t sends;       /* In flight. */
     uint32_t trials;      /* Those of them that belong to unresponsive publishers. */
     uint32_t kept;        /* Requests that are kept for publishers. */
@@ -136,7 +137,7 @@ void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publi
 /* scheduler_caution.c: notes a request before it is counted, and a result. */
 void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_ms);
 void scheduler_note_result(struct scheduler *scheduler, struct delivery_publisher *publisher,
-                           bool answered, uint64_t now_ms);
+                           bool answered, bool failed, uint64_t now_ms);
 /* Returns how many requests the publisher may have in flight now; UINT32_MAX: its whole window. */
 uint32_t scheduler_requests_max(const struct scheduler *scheduler,
                                 const struct delivery_publisher *publisher, uint64_t now_ms);

@@ -8,6 +8,7 @@
 #define POSTOFFICE_DELIVERY_SLOTS_H
 
 #include "shared_message.h"
+#include "storage/model/attempt.h"
 #include "storage/model/command.h"
 
 /* pipeline.h has a picture. */
@@ -29,16 +30,14 @@ struct slot {
     struct shared_message *shared; /* NULL until it was read (SLOT_LOADING). */
     uint32_t attempt;              /* Number of the open attempt. */
     uint32_t budget_from;          /* Attempts before it do not count. */
-    uint32_t holds;                /* Refusals in a row while other messages arrived. */
-    uint64_t tried_ms;             /* As in struct feed_item, ... */
-    bool failed;                   /* ... and so is this. */
-    uint32_t replay_id;            /* 0: none. */
-    uint64_t key;                  /* Of an ordered message; 0: none. */
-    bool doubt;                    /* An earlier attempt may have arrived. */
-    bool undecided;                /* One since a user has retried or replayed the message. */
-    bool ordered;                  /* It counts in the publisher's order. */
-    bool probe;                    /* Sent while the circuit was open. */
-    bool old_target;               /* Sent to a target that was replaced meanwhile. */
+    struct past_attempts past;
+    uint32_t replay_id; /* 0: none. */
+    uint64_t key;       /* Of an ordered message; 0: none. */
+    bool doubt;         /* An earlier attempt may have arrived. */
+    bool undecided;     /* One since a user has retried or replayed the message. */
+    bool ordered;       /* It counts in the publisher's order. */
+    bool probe;         /* Sent while the circuit was open. */
+    bool old_target;    /* Sent to a target that was replaced meanwhile. */
     bool repeated;  /* Sent again under the same grant, because the first connection was stale. */
     bool withdrawn; /* SETTLING without an outcome. */
     bool erased;    /* The store does not have it any more. */

@@ -40,6 +40,14 @@ enum meaning {
 };
 bool attempt_means(const struct attempt *attempt, enum meaning meaning);
 
+/* What a message's earlier attempts say. Zeroed: there were none. */
+struct past_attempts {
+    uint64_t tried_ms;   /* When the last one began. */
+    uint64_t refused_ms; /* When the first one began of ... */
+    uint32_t holds;      /* ... so many refusals in a row. */
+    bool failed;         /* It has used an attempt, or failed at the target in an outage. */
+};
+
 /* Returns whether the target may have got the message although it has not said so: no answer came,
  * or one of a gateway that has stopped waiting for it. */
 bool attempt_may_have_arrived(const struct attempt *attempt);

@@ -10,6 +10,7 @@
 #define POSTOFFICE_STORAGE_QUERY_H
 
 #include "storage/apply/store.h"
+#include "storage/model/attempt.h"
 #include "storage/model/clock_leaps.h"
 #include "storage/model/command.h"
 #include "storage/model/history.h"
@@ -144,9 +145,7 @@ struct feed_item {
     uint32_t attempts; /* Attempts so far. */
     /* Those before the last manual retry, which do not count against max_attempts. */
     uint32_t budget_from;
-    uint32_t holds;     /* Refusals in a row while other messages arrived. */
-    uint64_t tried_ms;  /* When its last attempt began; 0: there was none. */
-    bool failed;        /* It has used an attempt, or failed at the target in an outage. */
+    struct past_attempts past;
     uint32_t replay_id; /* 0: none. */
     uint64_t due_ms;    /* When its retry is due. */
     bool doubt;         /* An earlier attempt may have arrived. */
@@ -178,6 +177,9 @@ struct due_range {
     /* Of the ordered messages of a key, only the first that waits can be due, and only while none is
      * open. The others follow it, whatever their times (sequence.h). */
     bool in_order;
+    /* Only messages that have had no request, and those that a user sends again and that have had
+     * none after since_ms. */
+    bool untried;
 };
 /* Returns retries due within the range, earliest first, and when the next one is due (0: none). */
 int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,

@@ -117,18 +117,27 @@ static int position_take(struct items *items, struct view *view, struct log_walk
 
 /* ---- Retries ---- */
 
+/* What a user sends again says as much about the target as a new message. */
+static bool is_sent_by_user(const struct delivery_row *row)
+{
+    return row->replay_id != 0 || row->budget_from > 0;
+}
+
 /* Fills the item's state from its row. */
 static void item_fill(struct feed_item *item, const struct delivery_row *row)
 {
     item->attempts = row->attempts;
     item->budget_from = row->budget_from;
-    item->holds = row->holds;
-    item->tried_ms =
+    item->past.holds = row->holds;
+    item->past.tried_ms =
         row->history.count == 0 ? 0 : row->history.attempts[row->history.count - 1].started_ms;
-    /* What a user sends again says as much about the target as a new message. */
-    bool is_sent_anew = row->replay_id != 0 || row->budget_from > 0;
-    item->failed = budget_used(row->attempts, row->budget_from) > 0 ||
-                   (!is_sent_anew && attempt_history_has_failure(&row->history));
+    /* A history keeps the first attempt and the last ones. */
+    uint32_t first = row->holds < row->history.count ? row->history.count - row->holds : 0;
+    item->past.refused_ms =
+        first < row->history.count ? row->history.attempts[first].started_ms : 0;
+    bool is_sent_anew = is_sent_by_user(row);
+    item->past.failed = budget_used(row->attempts, row->budget_from) > 0 ||
+                        (!is_sent_anew && attempt_history_has_failure(&row->history));
     item->replay_id = row->replay_id;
     item->due_ms = row->due_ms;
     item->doubt = row->doubt || attempt_history_leaves_doubt(&row->history, 0);
@@ -146,10 +155,13 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
 static bool was_tried(const struct delivery_row *row, const struct due_range *range)
 {
     const struct attempt_history *history = &row->history;
-    if (range->now_ms == 0 || history->count == 0)
+    if (history->count == 0)
         return false;
     uint64_t tried_ms = history->attempts[history->count - 1].started_ms;
-    return tried_ms >= range->since_ms && tried_ms <= range->now_ms;
+    if (range->untried)
+        return !is_sent_by_user(row) || tried_ms >= range->since_ms ||
+               budget_used(row->attempts, row->budget_from) > 0;
+    return range->now_ms != 0 && tried_ms >= range->since_ms && tried_ms <= range->now_ms;
 }
 
 /* A search for retries. */

@@ -102,6 +102,16 @@ def test_rejected_messages_hold_no_good_one_back(node, new_receiver):
     assert not circuits(node)
 
 
+@pytest.mark.parametrize("ordering", ["none", "key"])
+def test_a_run_of_failing_messages_holds_no_good_one_back(node, new_receiver, ordering):
+    receiver = new_receiver(lambda request: Reply(404 if request.body == b'"bad"' else 200))
+    node.topic()
+    node.publisher(receiver.url, ordering=ordering, **DEFAULTS)
+    node.publish_many(["bad"] * 60)
+    wait_until(lambda: circuits(node), "the circuit opens")
+    node.wait_state(node.publish("good")["id"], "delivered")
+
+
 def test_a_message_that_always_times_out_becomes_a_dead_letter(node, new_receiver):
     receiver = new_receiver(lambda _request: Reply(hang=True))
     node.topic()

@@ -24,10 +24,9 @@ static enum verdict send_batch(struct controller *controller, uint16_t status, u
     options.chunk_size = BATCH;
     for (uint32_t i = 0; i < BATCH; i++)
         messages[i] = (struct controller_message){
-            .position = now_ms + i,
             .request = {.number = pace_sent(&controller->pace, now_ms), .sent_ms = now_ms},
-            .holds = holds,
-            .tried_ms = tried_ms};
+            .past.holds = holds,
+            .past.tried_ms = tried_ms};
     for (uint32_t i = 0; i < BATCH; i++) {
         const struct target_result result = {
             .attempt = &attempt, .follows = i > 0, .rest = BATCH - 1 - i};
@@ -56,7 +55,7 @@ static void test_a_batch_that_is_refused_while_others_arrive_uses_no_attempt(voi
         send_batch(&controller, 200, 0, 0, now_ms - 500);
         assert_int_equal(send_batch(&controller, 429, holds, now_ms - 1000, now_ms),
                          VERDICT_SLOWER);
-        holds = controller.suspects ? holds + 1 : 0;
+        holds = controller.is_held ? holds + 1 : 0;
     }
 }
 

@@ -8,8 +8,7 @@
 
 #include <cmocka.h>
 
-static const struct breaker_options options = {
-    .retry_seconds = 10, .retry_seconds_max = 60, .max_in_flight = 8};
+static const struct publisher_options options = {.retry_seconds = 10, .retry_seconds_max = 60};
 
 static struct breaker closed(void)
 {
@@ -38,9 +37,9 @@ static void test_five_failures_open_the_circuit(void **state)
     struct breaker breaker = closed();
     for (uint64_t i = 0; i < 4; i++)
         assert_false(fail_with(&breaker, ATTEMPT_HTTP_5XX, false, 1));
-    assert_int_equal(breaker_window(&breaker, &options, 1), 8);
+    assert_int_equal(breaker_window(&breaker, 8, 1), 8);
     assert_true(fail_with(&breaker, ATTEMPT_HTTP_5XX, false, 1));
-    assert_int_equal(breaker_window(&breaker, &options, 1), 0);
+    assert_int_equal(breaker_window(&breaker, 8, 1), 0);
     assert_true(breaker_take_change(&breaker));
     assert_false(breaker_take_change(&breaker));
     assert_int_equal(breaker.circuit.error.status, 500);
@@ -55,7 +54,7 @@ static void test_a_success_ends_the_row_of_failures(void **state)
     for (int i = 0; i < 20; i++) {
         for (uint64_t k = 0; k < 4; k++)
             assert_false(fail_with(&breaker, ATTEMPT_CONNECT, false, 1));
-        breaker_succeeded(&breaker, &options, 1);
+        breaker_succeeded(&breaker, 8, 0, 1);
     }
     assert_false(breaker_take_change(&breaker));
     breaker_release(&breaker);
@@ -80,13 +79,13 @@ static void test_probes_are_spaced(void **state)
     for (int i = 0; i < 5; i++) {
         uint64_t next = breaker_wake_ms(&breaker, now_ms);
         assert_in_range(next - now_ms, waits_ms[i] * 9 / 10, waits_ms[i] * 11 / 10);
-        assert_int_equal(breaker_window(&breaker, &options, next - 1), 0);
-        assert_int_equal(breaker_window(&breaker, &options, next), 1);
+        assert_int_equal(breaker_window(&breaker, 8, next - 1), 0);
+        assert_int_equal(breaker_window(&breaker, 8, next), 1);
         now_ms = next;
         assert_int_equal(breaker_wake_ms(&breaker, now_ms), 0);
         /* A request that was sent before it opened changes nothing. */
         fail_with(&breaker, ATTEMPT_HTTP_5XX, false, now_ms);
-        assert_int_equal(breaker_window(&breaker, &options, now_ms), 1);
+        assert_int_equal(breaker_window(&breaker, 8, now_ms), 1);
         assert_false(breaker_take_change(&breaker));
         assert_false(fail_with(&breaker, ATTEMPT_DNS, true, now_ms));
         assert_true(breaker_take_change(&breaker));
@@ -95,14 +94,15 @@ static void test_probes_are_spaced(void **state)
     breaker_release(&breaker);
 }
 
-static void test_a_target_that_answers_is_probed_after_one_two_and_four_seconds(void **state)
+static void test_a_target_that_answers_is_probed_at_least_every_seconds_retry(void **state)
 {
     struct breaker breaker = closed();
     uint64_t now_ms = 5000;
     (void)state;
     for (int i = 0; i < 5; i++)
         fail_with(&breaker, ATTEMPT_HTTP_5XX, false, now_ms);
-    for (uint64_t wait_ms = 1000; wait_ms <= 32000; wait_ms *= 2) {
+    for (int i = 0; i < 100; i++) {
+        uint64_t wait_ms = i < 4 ? 1000u << i : 10000;
         assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, wait_ms * 9 / 10, wait_ms);
         now_ms = breaker_wake_ms(&breaker, now_ms);
         fail_with(&breaker, ATTEMPT_HTTP_5XX, true, now_ms);
@@ -113,42 +113,60 @@ static void test_a_target_that_answers_is_probed_after_one_two_and_four_seconds(
 static void test_probes_that_may_cost_a_message_are_not_hurried(void **state)
 {
     const struct attempt in_doubt = {.class = ATTEMPT_HTTP_5XX, .status = 502};
-    struct breaker_options careful = options;
+    struct publisher_options careful = options;
     struct breaker breaker = closed();
     (void)state;
-    careful.at_most_once = true;
+    careful.guarantee = AT_MOST_ONCE;
     for (int i = 0; i < 5; i++)
         breaker_failed(&breaker, &careful, &in_doubt, false, 500, 1000);
     assert_in_range(breaker_wake_ms(&breaker, 1000), 10000, 12000);
     breaker_release(&breaker);
 }
 
-/* Who tries again and again does not make it wait longer. */
-static void test_a_probe_that_a_user_asks_for_does_not_count(void **state)
+static void test_untried_messages_go_early_only_where_others_may_be_to_blame(void **state)
 {
-    struct breaker breaker = opened(1000);
+    static const struct {
+        enum attempt_class class;
+        uint16_t status;
+        bool at_most_once;
+        bool is_link;
+        uint64_t gap_ms; /* 0: they wait for the planned probe. */
+    } cases[] = {
+        {ATTEMPT_HTTP_4XX, 404, false, false, 50},   {ATTEMPT_HTTP_5XX, 500, true, false, 50},
+        {ATTEMPT_HTTP_5XX, 502, false, false, 1000}, {ATTEMPT_HTTP_5XX, 503, true, false, 1000},
+        {ATTEMPT_TIMEOUT, 0, false, false, 1000},    {ATTEMPT_HTTP_5XX, 502, true, false, 0},
+        {ATTEMPT_HTTP_5XX, 500, false, true, 0},     {ATTEMPT_TLS, 0, false, false, 0},
+    };
     (void)state;
-    for (uint64_t now_ms = 2000; now_ms < 9000; now_ms += 1000) {
-        breaker_probe_by(&breaker, now_ms);
-        breaker_probe_by(&breaker, now_ms);
-        assert_int_equal(breaker_window(&breaker, &options, now_ms), 1);
-        fail_with(&breaker, ATTEMPT_CONNECT, true, now_ms);
-        assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 9000, 11000);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct attempt attempt = {.class = cases[i].class, .status = cases[i].status};
+        struct publisher_options chosen = options;
+        struct breaker breaker = closed();
+        uint64_t now_ms = 0;
+        chosen.guarantee = cases[i].at_most_once ? AT_MOST_ONCE : AT_LEAST_ONCE;
+        chosen.type = cases[i].is_link ? PUBLISHER_LINK : PUBLISHER_HTTP;
+        for (int k = 0; k < 20; k++)
+            breaker_failed(&breaker, &chosen, &attempt, true, 500, now_ms += 100000);
+        breaker_offer(&breaker, &chosen, true);
+        if (cases[i].gap_ms != 0)
+            assert_int_equal(breaker_wake_ms(&breaker, now_ms) - now_ms, cases[i].gap_ms);
+        else
+            assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 54000, 66000);
+        breaker_release(&breaker);
     }
-    breaker_release(&breaker);
 }
 
 static void test_the_window_grows_after_an_outage(void **state)
 {
     (void)state;
     struct breaker breaker = opened(1000);
-    breaker_succeeded(&breaker, &options, 20000);
+    breaker_succeeded(&breaker, 8, 0, 20000);
     assert_int_equal(breaker.circuit.state, CIRCUIT_RAMPING);
-    uint32_t before = breaker_window(&breaker, &options, 20000);
+    uint32_t before = breaker_window(&breaker, 8, 20000);
     assert_int_equal(before, 2);
     while (breaker.circuit.state == CIRCUIT_RAMPING) {
-        breaker_succeeded(&breaker, &options, 20001);
-        uint32_t window = breaker_window(&breaker, &options, 20001);
+        breaker_succeeded(&breaker, 8, 0, 20001);
+        uint32_t window = breaker_window(&breaker, 8, 20001);
         assert_int_equal(window, before + 1);
         before = window;
     }
@@ -163,7 +181,7 @@ static void test_a_success_resets_the_backoff(void **state)
     (void)state;
     struct breaker breaker = opened(1000);
     fail_with(&breaker, ATTEMPT_CONNECT, true, 20000);
-    breaker_succeeded(&breaker, &options, 60000);
+    breaker_succeeded(&breaker, 8, 0, 60000);
     for (int i = 0; i < 5; i++)
         fail_with(&breaker, ATTEMPT_CONNECT, false, 60000);
     assert_true(breaker_is_open(&breaker));
@@ -195,7 +213,7 @@ static void test_another_leader_continues_the_backoff(void **state)
     assert_ptr_equal(breaker.circuit.error.response.data, breaker.text);
     assert_false(breaker_take_change(&breaker));
     breaker_close(&breaker, 30000);
-    assert_int_equal(breaker_window(&breaker, &options, 30000), 8);
+    assert_int_equal(breaker_window(&breaker, 8, 30000), 8);
     assert_true(breaker_take_change(&breaker));
     breaker_release(&old);
     breaker_release(&breaker);
@@ -276,9 +294,9 @@ int main(void)
         cmocka_unit_test(test_five_failures_open_the_circuit),
         cmocka_unit_test(test_a_success_ends_the_row_of_failures),
         cmocka_unit_test(test_probes_are_spaced),
-        cmocka_unit_test(test_a_target_that_answers_is_probed_after_one_two_and_four_seconds),
+        cmocka_unit_test(test_a_target_that_answers_is_probed_at_least_every_seconds_retry),
         cmocka_unit_test(test_probes_that_may_cost_a_message_are_not_hurried),
-        cmocka_unit_test(test_a_probe_that_a_user_asks_for_does_not_count),
+        cmocka_unit_test(test_untried_messages_go_early_only_where_others_may_be_to_blame),
         cmocka_unit_test(test_the_window_grows_after_an_outage),
         cmocka_unit_test(test_a_success_resets_the_backoff),
         cmocka_unit_test(test_the_first_connection_resets_the_backoff),

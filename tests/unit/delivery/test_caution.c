@@ -134,6 +134,20 @@ static void test_failures_take_turns(void **state)
     assert_int_equal(world_statistics(world, late).circuit.state, CIRCUIT_OPEN);
 }
 
+static void test_the_probes_of_all_publishers_share_a_rate(void **state)
+{
+    static struct timed_receiver down = {.line_ms = 1, .rejection = 404, .is_down = true};
+    struct world *world = *state;
+    world->steady = true;
+    for (int i = 0; i < MANY; i++)
+        world->timed[world_publisher(world, TOPIC, WINDOW, 100)] = &down;
+    world_publish(world, TOPIC, 200);
+    world_run_for(world, 1500);
+    down.requests = 0;
+    world_run_for(world, 1000);
+    assert_in_range(down.requests, 400, 500 + MANY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +156,7 @@ int main(void)
         cmocka_unit_test(test_a_crowd_begins_with_few_requests),
         WORLD_TEST(test_a_turn_ends_by_the_clock, 3),
         WORLD_TEST(test_failures_take_turns, 4),
+        WORLD_TEST(test_the_probes_of_all_publishers_share_a_rate, 6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

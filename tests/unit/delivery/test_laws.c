@@ -6,6 +6,7 @@
  * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds, and POSTOFFICE_TRACE=1 prints each answer. */
 #include "trial.h"
 
+#include "storage/model/attempt.h"
 #include "storage/model/options.h"
 #include "tests/sim/dice.h"
 
@@ -17,7 +18,7 @@
 
 #include <cmocka.h>
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || !defined(__OPTIMIZE__)
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 enum { SEEDS = 20 };
 #else
 enum { SEEDS = 200 };
@@ -26,9 +27,9 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
 
-enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS };
-static const char *const laws[] = {"harm", "limit", "refusals", "recovery", "backoff",
-                                   "turn", "dead",  "alone",    "rate",     "time-outs"};
+enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS, PLAIN };
+static const char *const laws[] = {"harm", "limit", "refusals", "recovery",  "backoff", "turn",
+                                   "dead", "alone", "rate",     "time-outs", "plain"};
 
 enum kind { BUCKET, QUOTA, POOL, QUEUE, FLAKY, HANGS, POISON, ONE_POISON, OUTAGE, MIXED };
 static const char *const troubles[] = {"bucket", "quota",  "pool",       "queue",  "flaky",
@@ -126,6 +127,8 @@ static void add_trouble(struct run *run, enum kind trouble)
     } else if (trouble == POISON) {
         receiver->poison_percent = (uint32_t)spread(run, 1, 50);
         receiver->rejection = PICK(run, 400, 404, 500, 502);
+        if (receiver->poison_percent <= 33 && receiver->random % 3 == 0)
+            receiver->rejection = receiver->refusal == 429 ? 503 : 429;
     } else if (trouble == ONE_POISON) {
         receiver->poison_upto = 1;
         receiver->rejection = PICK(run, 0, 422, 429, 429, 500, 502, 503);
@@ -163,8 +166,6 @@ static void begin_run(struct run *run)
     publisher_options_init(options);
     options->ordering = PICK(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
     options->max_in_flight = PICK(run, 4, 16, 16, 16, 64);
-    if (options->ordering == ORDERING_KEY && options->max_in_flight > 16)
-        options->max_in_flight = 16; /* No more keys are unparked at once. */
     options->max_attempts = PICK(run, 4, 100);
     /* Quick receivers with many requests would only cost processor time. */
     double least_ms = options->ordering == ORDERING_STRICT ? 20 : 10.0 * options->max_in_flight;
@@ -298,9 +299,9 @@ static void check_one_poison(struct run *run)
     }
     (void)run_for(run, 10 * MINUTE_MS + 4 * (uint64_t)run->trial.publish_ms);
     /* Behind a gateway, a message that hangs may be the probe of an open circuit. */
-    uint64_t probe_ms = run->receiver.rejection == 0 ? run->healthy.gateway_ms : 0;
+    uint64_t hang_ms = run->receiver.rejection == 0 ? run->healthy.gateway_ms : 0;
     expect_at_most(run, ALONE, (double)run_for(run, phase_ms(run)).waited_ms,
-                   (double)(2 * SECOND_MS + latency_ms(run) + probe_ms));
+                   (double)(2 * SECOND_MS + latency_ms(run) + hang_ms));
 }
 
 /* Waits as long as the law allows. */
@@ -319,7 +320,8 @@ static void await_recovery(struct run *run, uint64_t trouble_began_ms)
     if (circuit.state == CIRCUIT_OPEN && circuit.error.class != ATTEMPT_CONNECT &&
         circuit.next_probe_ms > trial->now_ms) {
         expect_at_most(run, RECOVERY, (double)(circuit.next_probe_ms - trial->now_ms),
-                       (double)(trial->now_ms - trouble_began_ms + SECOND_MS));
+                       fmin((double)(trial->now_ms - trouble_began_ms + SECOND_MS),
+                            run->options.retry_seconds * SECOND_MS));
         (void)run_for(run, circuit.next_probe_ms - trial->now_ms);
     }
     (void)run_for(run, 30 * SECOND_MS);
@@ -374,6 +376,93 @@ static uint32_t run_seed(uint64_t seed, enum trial_mutant mutant)
     return run.broken;
 }
 
+/* ---- Beside a plain sender ---- */
+
+/* Returns any status of a failure but 410, which pauses the publisher; or 0 for a request that hangs. */
+static uint16_t failure_status(struct run *run)
+{
+    uint16_t any = (uint16_t)dice_between(&run->dice, 300, 599);
+    return PICK(run, 0, 400, 404, 429, 429, 500, 502, 503, 503, 504, any == 410 ? 409 : any);
+}
+
+/* Adds a bulk or a stream, of which a share or all get this status. Returns when it ends. */
+static uint64_t add_messages(struct run *run, struct traffic *traffic, uint16_t status,
+                             uint64_t at_ms)
+{
+    enum { REFUSED_IN_A_ROW = 4 };
+    bool is_refusal = status == 429 || status == 503;
+    double gap_ms =
+        dice_chance(&run->dice, 300) ? 0 : SECOND_MS / full_rate(run) * spread(run, 1, 1000);
+    uint32_t count = (uint32_t)fmin(spread(run, 10, 10000), 10 + 30 * MINUTE_MS / (gap_ms + 1));
+    uint64_t percent = is_refusal                     ? dice_below(&run->dice, 34)
+                       : dice_chance(&run->dice, 400) ? 100
+                                                      : dice_below(&run->dice, 91);
+    for (uint32_t i = 0, in_a_row = 0; i < count; i++) {
+        bool fails =
+            dice_below(&run->dice, 100) < percent && !(is_refusal && in_a_row == REFUSED_IN_A_ROW);
+        in_a_row = fails ? in_a_row + 1 : 0;
+        traffic_add(traffic, at_ms + (uint64_t)(i * gap_ms), fails ? status : 200);
+    }
+    return at_ms + (uint64_t)(count * gap_ms);
+}
+
+/* Returns how long a probe with this message takes, until the next one may begin. */
+static uint64_t probe_ms(const struct traffic *traffic, uint32_t index)
+{
+    struct attempt attempt = traffic_answer(traffic, index, 0).attempt;
+    return attempt.duration_ms +
+           (attempt.status == 0 || attempt_means(&attempt, MEANS_DOWN) ? SECOND_MS : 50);
+}
+
+static void check_arrivals(struct run *run, const struct traffic *traffic)
+{
+    uint64_t allowed_ms = MINUTE_MS;
+    for (uint32_t i = 0; i < traffic->count && run->broken == 0; i++) {
+        const struct traffic_message *message = &traffic->messages[i];
+        if (message->status != 200) {
+            allowed_ms += probe_ms(traffic, i);
+            run->receiver.rejection = message->status;
+        }
+        if (message->plain_ms == 0)
+            continue;
+        while (message->arrived_ms == 0 && run->trial.now_ms <= message->plain_ms + allowed_ms)
+            (void)run_for(run, 10 * SECOND_MS);
+        uint64_t arrived_ms = message->arrived_ms != 0 ? message->arrived_ms : run->trial.now_ms;
+        run->began_ms = message->plain_ms;
+        expect_at_most(run, PLAIN, (double)arrived_ms - (double)message->plain_ms,
+                       (double)allowed_ms);
+    }
+}
+
+/* Returns a bit for each law that is broken. */
+static uint32_t run_beside_plain_sender(uint64_t seed, enum trial_mutant mutant)
+{
+    struct run run = {.seed = seed, .dice = {~seed}, .trouble = POISON};
+    begin_run(&run);
+    struct traffic traffic = {.receiver = run.trial.receiver};
+    run.receiver = run.healthy;
+    run.trial.mutant = mutant;
+    run.trial.traffic = &traffic;
+    run.trial.keys = PICK(&run, 50, TRIAL_KEYS, 5000, 60000);
+    uint16_t status = failure_status(&run);
+    uint64_t at_ms = run.trial.now_ms;
+    for (int phase = 0; phase < PHASES; phase++) {
+        at_ms = add_messages(&run, &traffic, dice_chance(&run.dice, 200) ? 200 : status, at_ms);
+        if (dice_chance(&run.dice, 500))
+            at_ms += (uint64_t)spread(&run, SECOND_MS, 120 * MINUTE_MS);
+        traffic_add(&traffic, at_ms, 200);
+        if (dice_chance(&run.dice, 200))
+            status = failure_status(&run);
+    }
+    traffic_send_plainly(&traffic, &run.options, run.trial.keys, at_ms + 120 * (uint64_t)MINUTE_MS);
+    check_arrivals(&run, &traffic);
+    trial_close(&run.trial);
+    free(traffic.messages);
+    return run.broken;
+}
+
+/* ---- Tests ---- */
+
 /* Returns false for seeds that would only cost time, because few receivers test these laws. */
 static bool may_break(uint64_t seed, enum law law)
 {
@@ -390,16 +479,27 @@ static bool may_break(uint64_t seed, enum law law)
     return law != TIME_OUTS || (run.trouble == QUEUE && run.receiver.workers == 1);
 }
 
-static void test_generated_receivers_keep_the_laws(void **state)
+static void check_seeds(uint32_t (*run)(uint64_t seed, enum trial_mutant mutant))
 {
     char *seeds = getenv("POSTOFFICE_SEEDS");
     uint64_t first = seeds != NULL ? strtoull(seeds, &seeds, 10) : 1;
     uint64_t last = seeds == NULL ? SEEDS : *seeds == '-' ? strtoull(seeds + 1, NULL, 10) : first;
     uint32_t red = 0;
-    (void)state;
     for (uint64_t seed = first; seed <= last; seed++)
-        red += run_seed(seed, TRIAL_ALL_RULES) != 0;
+        red += run(seed, TRIAL_ALL_RULES) != 0;
     assert_int_equal(red, 0);
+}
+
+static void test_generated_receivers_keep_the_laws(void **state)
+{
+    (void)state;
+    check_seeds(run_seed);
+}
+
+static void test_generated_bad_messages_stop_no_good_ones(void **state)
+{
+    (void)state;
+    check_seeds(run_beside_plain_sender);
 }
 
 static void test_each_law_breaks_without_its_rule(void **state)
@@ -416,7 +516,20 @@ static void test_each_law_breaks_without_its_rule(void **state)
         while (!may_break(seed, law) || (run_seed(seed, mutants[law]) & 1u << law) == 0)
             if (++seed > 5000)
                 fail_msg("no seed breaks the law \"%s\"", laws[law]);
+        assert_int_equal(run_seed(seed, TRIAL_ALL_RULES), 0);
         printf("%s: broken by seed %u\n", laws[law], (unsigned)seed);
+    }
+}
+
+static void test_bad_messages_stop_good_ones_without_either_rule(void **state)
+{
+    static const enum trial_mutant mutants[] = {TRIAL_PLANNED_PROBES, TRIAL_NO_SUSPECTS};
+    (void)state;
+    for (size_t i = 0; i < sizeof mutants / sizeof *mutants; i++) {
+        uint64_t seed = 1;
+        while ((run_beside_plain_sender(seed, mutants[i]) & 1u << PLAIN) == 0)
+            assert_true(++seed < 200);
+        assert_int_equal(run_beside_plain_sender(seed, TRIAL_ALL_RULES), 0);
     }
 }
 
@@ -424,6 +537,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_generated_receivers_keep_the_laws),
+        cmocka_unit_test(test_generated_bad_messages_stop_no_good_ones),
+        cmocka_unit_test(test_bad_messages_stop_good_ones_without_either_rule),
         cmocka_unit_test(test_each_law_breaks_without_its_rule),
     };
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -322,7 +322,7 @@ static void test_a_busy_key_does_not_block_others(void **state)
     deliver_first(&keys);
     assert_int_equal(effects->parked_read_count, 0);
     assert_int_equal(effects->unpark_count, 1);
-    assert_int_equal(effects->unparks[0].open[0], NEW + 1);
+    assert_int_equal(effects->unparks[0].command.open[0], NEW + 1);
     fixture_close(&keys.fixture);
 }
 

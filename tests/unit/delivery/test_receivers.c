@@ -101,7 +101,7 @@ static void test_endless_503_after_successes_is_an_outage(void **state)
     world_publish(world, TOPIC, 1000);
     world_run_for(world, 2 * MINUTE_MS);
     assert_int_equal(circuits(world, id), 1);
-    assert_in_range(receiver.rejected, 5, 150);
+    assert_in_range(receiver.rejected, 5, 150 + 45); /* A probe a second, after 75 s. */
     world_run_for(world, 10 * MINUTE_MS);
     receiver.poison_every = 0;
     world_run_for(world, 40 * SECOND_MS);
@@ -303,7 +303,7 @@ static void test_a_message_that_always_times_out_dies_alone(void **state)
 }
 
 /* They look like an outage, until a good one comes. */
-static void test_a_new_message_is_a_probe_within_seconds_retry(void **state)
+static void test_a_new_message_is_a_probe_at_once(void **state)
 {
     struct world *world = *state;
     struct timed_receiver receiver = {.rejection = 500, .poison_upto = 20};
@@ -314,11 +314,87 @@ static void test_a_new_message_is_a_probe_within_seconds_retry(void **state)
     world_run_for(world, 10 * HOUR_MS);
     assert_int_equal(world_counts(world, id).dead, 0);
     world_publish(world, TOPIC, 1);
-    world_run_for(world, 34 * SECOND_MS);
+    world_run_for(world, 100);
     assert_int_equal(world_counts(world, id).delivered, 1);
     world_run_for(world, 10 * MINUTE_MS);
     assert_int_equal(world_counts(world, id).dead, 20);
     assert_int_equal(circuits(world, id), 1);
+}
+
+/* A rate limit makes the circuit take back messages that were granted, and not sent yet. */
+static void test_good_messages_behind_any_run_of_bad_ones_arrive(void **state)
+{
+    enum { MESSAGES = 40 };
+    struct world *world = *state;
+    struct timed_receiver receivers[MESSAGES];
+    struct publisher_options options = defaults();
+    options.rate_limit_per_second = 100;
+    for (uint32_t bad = 1; bad < MESSAGES; bad++) {
+        receivers[bad] = (struct timed_receiver){.rejection = 404, .poison_upto = bad};
+        publisher_for(world, &receivers[bad], options);
+    }
+    world_publish(world, TOPIC, 14);
+    world_run_for(world, 900);
+    for (uint32_t bad = 1; bad < 14; bad++)
+        assert_int_equal(world_counts(world, bad).delivered, 14 - bad);
+    world_publish(world, TOPIC, MESSAGES - 14);
+    world_crash(world);
+    world_run_for(world, 3 * SECOND_MS);
+    for (uint32_t bad = 1; bad < MESSAGES; bad++)
+        assert_int_equal(world_counts(world, bad).delivered, MESSAGES - bad);
+}
+
+static void test_dead_letters_that_are_sent_again_are_untried(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 400, .poison_every = 1};
+    struct publisher_options options = defaults();
+    options.max_attempts = 1;
+    uint32_t id = publisher_for(world, &receiver, options);
+    world_publish(world, TOPIC, 100);
+    world_run_for(world, SECOND_MS);
+    receiver.rejection = 404;
+    receiver.poison_every = 0;
+    receiver.poison_upto = 90;
+    for (uint64_t position = 1; position <= 100; position++)
+        world_decide(world, COMMAND_RETRY, id, position);
+    world_run_for(world, 7 * SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 10);
+}
+
+static void test_an_outage_costs_a_request_for_each_message_and_then_two_a_minute(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receivers[6];
+    for (uint32_t i = 0; i < 6; i++) {
+        struct publisher_options options = defaults();
+        options.ordering = (enum ordering)(i % 3);
+        options.expire_after_seconds = i < 3 ? 0 : 100000;
+        receivers[i] =
+            (struct timed_receiver){.rejection = i % 2 == 0 ? 502 : 500, .is_down = true};
+        publisher_for(world, &receivers[i], options);
+    }
+    world_publish_keyed(world, TOPIC, 100);
+    world_run_for(world, 20 * MINUTE_MS);
+    for (uint32_t i = 0; i < 6; i++) {
+        assert_in_range(receivers[i].requests, 5, 100 + 60);
+        receivers[i].is_down = false;
+    }
+    world_run_for(world, 31 * SECOND_MS);
+    for (uint32_t id = 1; id <= 6; id++) /* Under a strict order, 500 opens no circuit. */
+        assert_int_equal(world_counts(world, id).delivered, circuits(world, id) == 0 ? 0 : 100);
+}
+
+static void test_the_circuit_seldom_opens_where_most_messages_fail(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 500, .poison_percent = 80};
+    uint32_t id = publisher_for(world, &receiver, defaults());
+    for (int i = 0; i < 300; i++) {
+        world_publish(world, TOPIC, 1);
+        world_run_for(world, 200);
+    }
+    assert_in_range(circuits(world, id), 1, 3);
 }
 
 /* ---- Expiry ---- */
@@ -361,13 +437,17 @@ int main(void)
         WORLD_TEST(test_rejected_messages_hold_no_good_one_back, 7),
         WORLD_TEST(test_poison_among_good_messages_ends_as_dead_letters, 8),
         WORLD_TEST(test_a_message_that_always_times_out_dies_alone, 9),
-        WORLD_TEST(test_a_new_message_is_a_probe_within_seconds_retry, 10),
+        WORLD_TEST(test_a_new_message_is_a_probe_at_once, 10),
         WORLD_TEST(test_expired_messages_die_in_batches_during_an_outage, 11),
         WORLD_TEST(test_a_gateway_outage_leaves_little_more_than_a_window_ambiguous, 12),
         WORLD_TEST(test_far_retries_of_an_inherited_outage_go_when_it_ends, 13),
         WORLD_TEST(test_resuming_keeps_a_window_that_has_grown, 14),
         WORLD_TEST(test_retries_that_would_fill_a_rate_limit_leave_room_for_new_messages, 15),
         WORLD_TEST(test_gateway_errors_of_some_messages_on_a_quiet_topic_use_attempts, 16),
+        WORLD_TEST(test_good_messages_behind_any_run_of_bad_ones_arrive, 17),
+        WORLD_TEST(test_dead_letters_that_are_sent_again_are_untried, 18),
+        WORLD_TEST(test_an_outage_costs_a_request_for_each_message_and_then_two_a_minute, 19),
+        WORLD_TEST(test_the_circuit_seldom_opens_where_most_messages_fail, 20),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,6 +12,7 @@ enum { BACKLOG = 1500, READ_MAX = 1024 };
 struct trial_message {
     uint64_t published_ms;
     uint64_t tried_ms;
+    uint64_t refused_ms;
     uint64_t backoff_ends_ms;
     uint64_t counted_ms;
     uint32_t number; /* In the order of first requests, from 1. */
@@ -22,53 +23,6 @@ struct trial_message {
     bool parked;
 };
 
-struct trial_event {
-    uint64_t at_ms;
-    uint64_t id; /* The position of a retry, or the token of a request. */
-    uint32_t order;
-    uint32_t duration_ms;
-    uint32_t retry_after_ms;
-    uint16_t status;
-    uint8_t class;
-};
-
-/* ---- Queues ---- */
-
-static bool is_before(const struct trial_event *a, const struct trial_event *b)
-{
-    return a->at_ms != b->at_ms ? a->at_ms < b->at_ms : a->order < b->order;
-}
-
-static void push(struct trial_queue *queue, struct trial_event event)
-{
-    queue->events = memory_grow(queue->events, &queue->capacity, queue->count, sizeof event);
-    uint32_t at = queue->count++;
-    for (; at > 0 && is_before(&event, &queue->events[(at - 1) / 2]); at = (at - 1) / 2)
-        queue->events[at] = queue->events[(at - 1) / 2];
-    queue->events[at] = event;
-}
-
-static struct trial_event pop(struct trial_queue *queue)
-{
-    struct trial_event *events = queue->events;
-    struct trial_event first = events[0];
-    struct trial_event last = events[--queue->count];
-    uint32_t at = 0;
-    for (uint32_t child = 1; child < queue->count; at = child, child = 2 * at + 1) {
-        child += child + 1 < queue->count && is_before(&events[child + 1], &events[child]);
-        if (!is_before(&events[child], &last))
-            break;
-        events[at] = events[child];
-    }
-    events[at] = last;
-    return first;
-}
-
-static uint64_t first_ms(const struct trial_queue *queue)
-{
-    return queue->count > 0 ? queue->events[0].at_ms : 0;
-}
-
 /* ---- The store ---- */
 
 static struct prefetched read_message(const struct trial *trial, uint64_t position)
@@ -78,18 +32,21 @@ static struct prefetched read_message(const struct trial *trial, uint64_t positi
                                .position = position,
                                .examined = 1,
                                .attempts = message->attempts,
-                               .holds = trial->mutant == TRIAL_NO_SUSPECTS ? 0 : message->holds,
-                               .tried_ms = message->tried_ms,
-                               .failed = message->failed,
+                               .past.holds =
+                                   trial->mutant == TRIAL_NO_SUSPECTS ? 0 : message->holds,
+                               .past.tried_ms = message->tried_ms,
+                               .past.refused_ms = message->refused_ms,
+                               .past.failed = message->failed,
                                .doubt = message->doubt,
-                               .key = position % TRIAL_KEYS + 1,
+                               .key = position % trial->keys + 1,
                                .ordered = trial->pipeline->options.ordering != ORDERING_NONE};
 }
 
 static void plan_retry(struct trial *trial, uint64_t position, uint64_t due_ms)
 {
-    push(&trial->retries,
-         (struct trial_event){.at_ms = due_ms, .id = position, .order = (uint32_t)position});
+    event_queue_push(
+        &trial->retries,
+        (struct trial_event){.at_ms = due_ms, .id = position, .order = (uint32_t)position});
 }
 
 static void count_attempt(struct trial *trial, struct trial_message *message)
@@ -114,6 +71,8 @@ static void apply_outcome(struct trial *trial, const struct outcome *outcome)
         return;
     const struct attempt_history history = {.attempts = {*attempt}, .count = 1};
     message->tried_ms = attempt->started_ms;
+    if (message->holds == 0)
+        message->refused_ms = attempt->started_ms;
     message->holds = outcome->held ? message->holds + 1 : 0;
     message->failed |= !outcome->uncounted || attempt_history_has_failure(&history);
     message->doubt |= attempt_may_have_arrived(attempt);
@@ -133,14 +92,14 @@ static void apply_intent(struct trial *trial, uint64_t position)
     assert(at < trial->retries.count);
     for (; at > 0; at = (at - 1) / 2)
         events[at] = events[(at - 1) / 2];
-    (void)pop(&trial->retries);
+    (void)event_queue_pop(&trial->retries);
     trial->overtaking = 0;
 }
 
 /* A window of new messages may pass while a retry is read. */
 static void count_overtaking(struct trial *trial, uint32_t opened)
 {
-    if (trial->retries.count == 0 || first_ms(&trial->retries) >= trial->now_ms ||
+    if (trial->retries.count == 0 || event_queue_first_ms(&trial->retries) >= trial->now_ms ||
         pipeline_in_outage(trial->pipeline))
         return;
     trial->overtaking += opened;
@@ -172,8 +131,8 @@ static bool apply(struct trial *trial, const struct pipeline_effects *effects)
     any |= applied(trial, PIPELINE_WITHDRAW, effects->withdraw_batch, effects->withdraw_count);
     any |= applied(trial, PIPELINE_INTENT, effects->intent_batch, effects->intent_count);
     for (uint32_t i = 0; i < effects->unpark_count; i++) {
-        trial->messages[effects->unparks[i].from].parked = false;
-        any |= applied(trial, PIPELINE_UNPARK, effects->unpark_batches[i], 1);
+        trial->messages[effects->unparks[i].command.from].parked = false;
+        any |= applied(trial, PIPELINE_UNPARK, effects->unparks[i].batch, 1);
     }
     return applied(trial, PIPELINE_GRANT, effects->grant_batch, effects->grant.examined) || any;
 }
@@ -182,20 +141,21 @@ static void read_due(struct trial *trial, const struct pipeline_effects *effects
                      struct prefetched *found)
 {
     const struct due_range *range = &effects->due;
-    struct trial_queue *retries = &trial->retries;
+    struct event_queue *retries = &trial->retries;
     uint32_t all = retries->count;
     uint32_t count = 0;
-    while (retries->count > 0 && first_ms(retries) <= range->upto_ms &&
+    while (retries->count > 0 && event_queue_first_ms(retries) <= range->upto_ms &&
            count < effects->due_count) {
-        struct trial_event retry = pop(retries);
+        struct trial_event retry = event_queue_pop(retries);
         retries->events[retries->count] = retry;
         if (retry.at_ms >= range->from_ms &&
+            !(range->untried && trial->messages[retry.id].tried_ms != 0) &&
             (range->now_ms == 0 || trial->messages[retry.id].tried_ms < range->since_ms))
             found[count++] = read_message(trial, retry.id);
     }
-    uint64_t next_ms = first_ms(retries);
+    uint64_t next_ms = event_queue_first_ms(retries);
     while (retries->count < all)
-        push(retries, retries->events[retries->count]);
+        event_queue_push(retries, retries->events[retries->count]);
     if (trial->mutant == TRIAL_RETRIES_LAST && trial->tried < trial->published) {
         count = 0;
         next_ms = trial->now_ms + 1000;
@@ -206,8 +166,8 @@ static void read_due(struct trial *trial, const struct pipeline_effects *effects
 static void read_parked(struct trial *trial, struct parked_read read, struct prefetched *found)
 {
     uint32_t count = 0;
-    uint64_t at = read.from + (read.key - 1 + TRIAL_KEYS - read.from % TRIAL_KEYS) % TRIAL_KEYS;
-    for (; at <= trial->published && count < read.count; at += TRIAL_KEYS)
+    uint64_t at = read.from + (read.key - 1 + trial->keys - read.from % trial->keys) % trial->keys;
+    for (; at <= trial->published && count < read.count; at += trial->keys)
         if (at > 0 && trial->messages[at].parked)
             found[count++] = read_message(trial, at);
     assert(count > 0);
@@ -232,10 +192,21 @@ static bool read_all(struct trial *trial, const struct pipeline_effects *effects
     return effects->read_feed || effects->read_due || effects->parked_read_count > 0;
 }
 
+/* Returns when the next message is published; 0: never, or when the backlog has shrunk. */
+static uint64_t next_message_ms(const struct trial *trial)
+{
+    const struct traffic *traffic = trial->traffic;
+    if (traffic != NULL)
+        return trial->published < traffic->count ? traffic->messages[trial->published].published_ms
+                                                 : 0;
+    if (trial->publish_ms == 0)
+        return trial->published < trial->tried + BACKLOG ? trial->now_ms : 0;
+    return trial->published_ms + trial->publish_ms;
+}
+
 static void publish(struct trial *trial)
 {
-    while (trial->publish_ms == 0 ? trial->published < trial->tried + BACKLOG
-                                  : trial->published_ms + trial->publish_ms <= trial->now_ms) {
+    while (next_message_ms(trial) != 0 && next_message_ms(trial) <= trial->now_ms) {
         trial->published_ms = trial->now_ms;
         trial->messages = memory_grow(trial->messages, &trial->capacity, ++trial->published,
                                       sizeof *trial->messages);
@@ -263,7 +234,12 @@ static struct timed_answer ask(struct trial *trial, uint64_t token)
         if (trial->now_ms - message->published_ms > trial->counts.waited_ms)
             trial->counts.waited_ms = trial->now_ms - message->published_ms;
     }
-    return timed_receiver_take(&trial->receiver, message->number, trial->now_ms);
+    if (trial->traffic == NULL)
+        return timed_receiver_take(&trial->receiver, message->number, trial->now_ms);
+    struct timed_answer answer = traffic_answer(trial->traffic, slot->position - 1, trial->now_ms);
+    if (answer.attempt.class == ATTEMPT_OK)
+        trial->traffic->messages[slot->position - 1].arrived_ms = trial->now_ms;
+    return answer;
 }
 
 static void send_all(struct trial *trial)
@@ -277,14 +253,14 @@ static void send_all(struct trial *trial)
             answer = ask(trial, send.token);
         if (answer.at_ms + answer.retry_after_ms > trial->troubled_ms)
             trial->troubled_ms = answer.at_ms + answer.retry_after_ms;
-        push(&trial->answers,
-             (struct trial_event){.at_ms = answer.at_ms,
-                                  .id = send.token,
-                                  .order = trial->receiver.requests,
-                                  .duration_ms = answer.attempt.duration_ms,
-                                  .retry_after_ms = (uint32_t)answer.retry_after_ms,
-                                  .status = answer.attempt.status,
-                                  .class = (uint8_t)answer.attempt.class});
+        event_queue_push(&trial->answers,
+                         (struct trial_event){.at_ms = answer.at_ms,
+                                              .id = send.token,
+                                              .order = trial->receiver.requests,
+                                              .duration_ms = answer.attempt.duration_ms,
+                                              .retry_after_ms = (uint32_t)answer.retry_after_ms,
+                                              .status = answer.attempt.status,
+                                              .class = (uint8_t)answer.attempt.class});
     }
 }
 
@@ -300,6 +276,8 @@ static void mutate(struct trial *trial, bool was_open)
         controller->pace.trust = 8;
     if (trial->mutant == TRIAL_NEVER_GROWS && controller->pace.base != 0)
         controller->pace.knee_ms = (double)trial->now_ms + 20000;
+    if (trial->mutant == TRIAL_PLANNED_PROBES)
+        controller->breaker.failed_ms = controller->breaker.circuit.next_probe_ms;
     if (trial->mutant == TRIAL_STALE_RATE)
         pipeline->throttled.count = trial->tried;
     if (trial->mutant == TRIAL_RETRIES_EARLY && was_open && !pipeline_in_outage(pipeline))
@@ -348,8 +326,8 @@ struct trial_counts trial_run(struct trial *trial, uint64_t ms)
     trial->counts = (struct trial_counts){0};
     while (trial->now_ms < until_ms) {
         struct pipeline_effects effects;
-        while (first_ms(&trial->answers) == trial->now_ms)
-            report(trial, pop(&trial->answers));
+        while (event_queue_first_ms(&trial->answers) == trial->now_ms)
+            report(trial, event_queue_pop(&trial->answers));
         publish(trial);
         for (bool again = true; again;) {
             pipeline_step(trial->pipeline, trial->now_ms, &effects);
@@ -357,9 +335,10 @@ struct trial_counts trial_run(struct trial *trial, uint64_t ms)
             again |= read_all(trial, &effects);
             send_all(trial);
         }
-        uint64_t next_ms = sooner(sooner(until_ms, effects.wake_ms), first_ms(&trial->answers));
-        if (trial->publish_ms != 0)
-            next_ms = sooner(next_ms, trial->published_ms + trial->publish_ms);
+        uint64_t next_ms =
+            sooner(sooner(until_ms, effects.wake_ms), event_queue_first_ms(&trial->answers));
+        if (next_message_ms(trial) > trial->now_ms)
+            next_ms = sooner(next_ms, next_message_ms(trial));
         trial->now_ms = sooner(next_ms, pipeline_limited_until_ms(trial->pipeline, trial->now_ms));
     }
     return trial->counts;
@@ -388,6 +367,7 @@ void trial_open(struct trial *trial, const struct publisher_options *options,
                             .now_ms = 10000123,
                             .messages = memory_new(sizeof *trial->messages),
                             .capacity = 1,
+                            .keys = TRIAL_KEYS,
                             .shared = shared_message_new(1, &message),
                             .traces = getenv("POSTOFFICE_TRACE") != NULL};
     trial_change(trial, receiver);

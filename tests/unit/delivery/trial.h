@@ -5,8 +5,9 @@
 #ifndef POSTOFFICE_TESTS_TRIAL_H
 #define POSTOFFICE_TESTS_TRIAL_H
 
+#include "event_queue.h"
 #include "src/delivery/pipeline.h"
-#include "timed_receiver.h"
+#include "traffic.h"
 
 enum { TRIAL_KEYS = 199 };
 
@@ -18,9 +19,10 @@ enum trial_mutant {
     TRIAL_NEVER_GROWS,
     TRIAL_RETRIES_EARLY, /* A circuit that closes makes all retries due. */
     TRIAL_RETRIES_LAST,
-    TRIAL_NO_GATEWAY,  /* 502 is a failure like 500. */
-    TRIAL_NO_SUSPECTS, /* Refusals of one message are not counted. */
-    TRIAL_STALE_RATE,  /* The diagnosis never forgets a delivery. */
+    TRIAL_NO_GATEWAY,     /* 502 is a failure like 500. */
+    TRIAL_NO_SUSPECTS,    /* Refusals of one message are not counted. */
+    TRIAL_PLANNED_PROBES, /* Untried messages wait for the planned probe. */
+    TRIAL_STALE_RATE,     /* The diagnosis never forgets a delivery. */
 };
 
 struct trial_counts {
@@ -35,29 +37,25 @@ struct trial_counts {
     uint64_t waited_ms; /* The longest time from publishing to the first request. */
 };
 
-/* A heap, with the earliest on top. */
-struct trial_queue {
-    struct trial_event *events;
-    uint32_t count;
-    size_t capacity;
-};
-
 struct trial {
     /* The test may change these between runs. */
     struct timed_receiver receiver;
     enum trial_mutant mutant;
     uint32_t publish_ms; /* Between two messages; 0: there is always a backlog. */
     struct trial_counts counts;
+    /* And these before the first run. */
+    struct traffic *traffic; /* In place of receiver and publish_ms; may be NULL. */
+    uint32_t keys;           /* Messages get them in turn. */
 
     struct pipeline *pipeline;
     uint64_t now_ms;
     uint64_t troubled_ms; /* When all requests so far have ended, and their Retry-After too. */
     uint32_t published;
     uint32_t tried; /* Messages that have had a request. */
-    struct trial_queue retries;
+    struct event_queue retries;
 
     /* Private. */
-    struct trial_queue answers;
+    struct event_queue answers;
     struct trial_message *messages; /* By position. */
     size_t capacity;
     uint32_t overtaking;

@@ -16,6 +16,8 @@ static const char *const words[] = {"rejected", "refused", "down", "timed out", 
 static void read_row(char *line, unsigned *meanings)
 {
     unsigned said = 0;
+    for (int i = 0; i < 2; i++) /* The last column is prose. */
+        *strrchr(line, '|') = '\0';
     for (unsigned i = 0; i < sizeof words / sizeof *words; i++)
         said |= strstr(line, words[i]) != NULL ? 1u << i : 0;
     do
@@ -25,7 +27,8 @@ static void read_row(char *line, unsigned *meanings)
 
 static void test_each_status_means_what_the_manual_says(void **state)
 {
-    unsigned meanings[STATUSES] = {0};
+    unsigned meanings[STATUSES] = {
+        [499] = MEANS_IN_DOUBT, [520] = MEANS_IN_DOUBT}; /* In its text. */
     char line[1024];
     bool in_table = false;
     FILE *page = fopen(POSTOFFICE_PAGE, "r");
@@ -35,7 +38,7 @@ static void test_each_status_means_what_the_manual_says(void **state)
         if (in_table && line[0] == '|')
             read_row(line, meanings);
         else
-            in_table = strstr(line, "| status | means |") != NULL;
+            in_table = strstr(line, "| response | means |") != NULL;
     }
     fclose(page);
     for (unsigned status = 300; status < STATUSES; status++) {

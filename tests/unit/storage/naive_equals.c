@@ -179,7 +179,7 @@ static bool due_equal(const struct comparison *c, uint32_t id, uint64_t first_du
         SAME("due attempts", id, items[i].position, items[i].attempts, cell->attempts);
         SAME("due doubt", id, items[i].position, items[i].doubt, naive_doubt(cell));
         SAME("due budget", id, items[i].position, items[i].budget_from, cell->budget_from);
-        SAME("due holds", id, items[i].position, items[i].holds, cell->holds);
+        SAME("due holds", id, items[i].position, items[i].past.holds, cell->holds);
         SAME("due replay", id, items[i].position, items[i].replay_id, cell->replay_id);
         SAME("due order", id, items[i].position, items[i].ordered, cell->ordered);
         SAME("due message", id, items[i].position, items[i].message.id,
@@ -201,7 +201,7 @@ static bool open_equal(const struct comparison *c, uint32_t id)
         SAME("opened status", id, p, cell->status, NAIVE_OPEN);
         SAME("opened attempts", id, p, items[i].attempts, cell->attempts - 1);
         SAME("opened budget", id, p, items[i].budget_from, cell->budget_from);
-        SAME("opened holds", id, p, items[i].holds, cell->holds);
+        SAME("opened holds", id, p, items[i].past.holds, cell->holds);
         SAME("opened replay", id, p, items[i].replay_id, cell->replay_id);
         SAME("opened order", id, p, items[i].ordered, cell->ordered);
         SAME("opened doubt", id, p, items[i].doubt, naive_doubt(cell));
