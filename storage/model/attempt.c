@@ -105,13 +105,44 @@ bool attempt_means(const struct attempt *attempt, enum meaning meaning)
     if (attempt->class == ATTEMPT_TIMEOUT)
         meanings |= MEANS_TIMED_OUT | MEANS_IN_DOUBT;
     if (attempt->class == ATTEMPT_PROTOCOL)
-        meanings |= MEANS_IN_DOUBT;
+        meanings = (meanings & ~(unsigned)MEANS_REFUSED) | MEANS_IN_DOUBT;
     return (meanings & meaning) != 0;
 }
 
 bool attempt_may_have_arrived(const struct attempt *attempt)
 {
     return attempt_means(attempt, MEANS_IN_DOUBT);
+}
+
+static bool take_prefix(struct slice *text, const char *prefix)
+{
+    size_t length = strlen(prefix);
+    if (text->length < length || memcmp(text->data, prefix, length) != 0)
+        return false;
+    *text = slice_of(text->data + length, text->length - length);
+    return true;
+}
+
+/* The texts are those of Envoy's router. After retries of its own it names only the last reason, in
+ * other words, and an earlier try may have arrived. */
+void attempt_see_through_envoy(struct attempt *attempt)
+{
+    static const char *const unsent[] = {"connection failure",
+                                         "local connection failure",
+                                         "remote connection failure",
+                                         "connection timeout",
+                                         "overflow",
+                                         "local refused stream reset",
+                                         "remote refused stream reset"};
+    struct slice text = attempt->response;
+    if (attempt->status != 503 || attempt->class != ATTEMPT_HTTP_5XX ||
+        !take_prefix(&text, "upstream connect error or disconnect/reset before headers"))
+        return;
+    if (take_prefix(&text, ". reset reason: "))
+        for (size_t i = 0; i < sizeof unsent / sizeof *unsent; i++)
+            if (take_prefix(&text, unsent[i]))
+                return;
+    attempt->class = ATTEMPT_PROTOCOL;
 }
 
 bool attempt_was_unreachable(const struct attempt *attempt)

@@ -51,6 +51,9 @@ struct past_attempts {
 /* Returns whether the target may have got the message although it has not said so: no answer came,
  * or one of a gateway that has stopped waiting for it. */
 bool attempt_may_have_arrived(const struct attempt *attempt);
+/* Gives a 503 the class of a broken connection if Envoy says that its own has broken, after the
+ * request may have arrived. Every version takes that class as in doubt. */
+void attempt_see_through_envoy(struct attempt *attempt);
 /* Returns whether it failed before the first byte of the request. */
 bool attempt_had_no_connection(const struct attempt *attempt);
 /* Returns whether it found no address, or nothing that takes a connection there. */

@@ -7,6 +7,7 @@ import pytest
 
 from node import wait_until
 from raw_receiver import RawReceiver, read_request
+from test_clock import library
 
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
 
@@ -132,3 +133,21 @@ def test_what_is_said_too_much_is_no_answer(trusting, name, authority, request):
         trusting.publish(number, name)
         trusting.wait_backlog(publisher)
     assert served == [1, 2, 2]
+
+
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+@pytest.mark.release_only("the sanitizer must be the first library")
+@pytest.mark.nightly
+def test_a_busy_connection_ends_after_some_minutes(new_node, keeping):
+    """The node's clocks run ten times as fast. libcurl itself sends to the second path."""
+    node = new_node(prefix=["env", f"LD_PRELOAD={library()}", "FAKETIME=+0 x10"])
+    node.topic()
+    receivers = [keeping(10**6, b"keep-alive: timeout=60\r\n") for _ in range(2)]
+    for receiver, path in zip(receivers, ["/hook", "/./hook"]):
+        node.publisher(receiver.url + path, max_in_flight=1, rate_limit_per_second=2,
+                       seconds_timeout=120)
+    node.publish_many(range(400))
+    for receiver in receivers:
+        wait_until(lambda: len(receiver.requests) >= 260, "two minutes have passed")
+        assert receiver.requests[0][0] != receiver.requests[259][0]
+        assert not any(b"maybe-duplicate" in head for _, head, _ in receiver.requests)

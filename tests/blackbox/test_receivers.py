@@ -93,6 +93,18 @@ def test_a_gateway_that_stops_waiting_leaves_doubt(node, nginx, new_receiver, gu
     assert not first and set(again) == (set() if careful else {True})
 
 
+@pytest.mark.parametrize("guarantee", ["at_most_once", "at_least_once"])
+def test_a_connection_that_breaks_behind_envoy_leaves_doubt(node, new_receiver, guarantee):
+    broken = Reply(503, body=b"upstream connect error or disconnect/reset before headers. "
+                             b"reset reason: connection termination")
+    receiver = new_receiver(lambda request: Reply() if request.marked else broken)
+    node.topic()
+    node.publisher(receiver.url, guarantee=guarantee)
+    careful = guarantee == "at_most_once"
+    node.wait_state(node.publish(1)["id"], "ambiguous" if careful else "delivered")
+    assert [each.marked for each in receiver.requests] == ([False] if careful else [False, True])
+
+
 def test_rejected_messages_hold_no_good_one_back(node, new_receiver):
     receiver = new_receiver(lambda request: Reply(422 if request.body == b'"bad"' else 200))
     node.topic()

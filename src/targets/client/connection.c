@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/turn.h"
+#include "keep_alive.h"
 #include "socket_queue.h"
 #include "timeouts.h"
 #include "tls_client.h"
@@ -38,6 +39,7 @@ struct connection {
     struct ip_address peer;
     uint32_t moves;
     uint32_t bucket;
+    uint64_t kept_until_ms;            /* By the loop's clock. */
     struct carried *carried;           /* NULL: it is idle. */
     LIST_ENTRY(connection) alike_link; /* These four if it is idle. */
     TAILQ_ENTRY(connection) idle_link;
@@ -219,7 +221,9 @@ static bool can_be_kept(const struct carried *carried, enum request_end code)
 {
     bool unused = code == REQUEST_HELD_BACK && carried->sent == 0;
     bool done = code == REQUEST_COMPLETE && carried->answer.keeps && is_written(carried);
-    return carried->idle_ms_max > 0 && (unused || done) && !says_more(carried->connection);
+    bool is_young = uv_now(carried->connection->all->loop) < carried->connection->kept_until_ms;
+    return carried->idle_ms_max > 0 && is_young && (unused || done) &&
+           !says_more(carried->connection);
 }
 
 /* Parts the request from its connection. */
@@ -597,6 +601,7 @@ bool connections_add(struct connections *all, int descriptor, const struct conne
     connection->descriptor = descriptor;
     connection->endpoint = *goal->endpoint;
     connection->moves = goal->moves;
+    connection->kept_until_ms = uv_now(all->loop) + (uint64_t)KEEP_ALIVE_AGE_SECONDS * 1000;
     connection->bucket = bucket_of(goal);
     connection->handshakes = goal->secure;
     connection->peer = carried->peer;

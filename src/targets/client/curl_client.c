@@ -2,6 +2,7 @@
 #include "http_exchange_internal.h"
 
 #include "base/clock.h"
+#include "keep_alive.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -327,6 +328,7 @@ void curl_client_begin(struct http_exchange *exchange, bool connects_only)
     if (http_method_has_body(exchange->method))
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)exchange->body.length);
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)(exchange->closes && !connects_only));
+    curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, (long)KEEP_ALIVE_AGE_SECONDS);
     curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT,
                      (long)(exchange->fresh || exchange->barred != NULL || connects_only));
     if (http_method_has_body(exchange->method))

@@ -18,4 +18,7 @@ enum {
 /* Derives the time from the header's value. */
 uint32_t keep_alive_ms(struct slice value);
 
+/* No connection is kept beyond this age, so that new servers behind an address get requests. */
+enum { KEEP_ALIVE_AGE_SECONDS = 120 };
+
 #endif

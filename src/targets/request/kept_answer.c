@@ -4,6 +4,7 @@
 #include "base/slice_parse.h"
 #include "echo_mask.h"
 #include "header_rule.h"
+#include "storage/model/attempt.h"
 
 #include <ctype.h>
 
@@ -150,6 +151,7 @@ static void write_headers(struct encoder *out, const struct answered_request *re
 void kept_answer_take(struct kept_answer *kept, const struct answered_request *request,
                       struct attempt *attempt)
 {
+    attempt_see_through_envoy(attempt);
     kept->body.length = kept->headers.length = 0;
     if (attempt->class != ATTEMPT_OK || request->is_test) {
         write_masked(&kept->body, request, attempt->response);

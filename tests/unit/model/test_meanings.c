@@ -49,10 +49,39 @@ static void test_each_status_means_what_the_manual_says(void **state)
     }
 }
 
+static void expect_like(uint16_t status, const char *body)
+{
+    const struct attempt plain = {.class = ATTEMPT_HTTP_5XX, .status = status};
+    struct attempt attempt = {
+        .class = ATTEMPT_HTTP_5XX, .status = 503, .response = slice_text(body)};
+    attempt_see_through_envoy(&attempt);
+    for (unsigned bit = 1; bit <= MEANS_IN_DOUBT; bit *= 2)
+        if (attempt_means(&attempt, (enum meaning)bit) != attempt_means(&plain, (enum meaning)bit))
+            fail_msg("\"%s\" is not like %u", body, status);
+}
+
+#define RESET "upstream connect error or disconnect/reset before headers"
+
+static void test_a_503_of_envoy_is_like_502_unless_nothing_was_sent(void **state)
+{
+    (void)state;
+    expect_like(502, RESET);
+    expect_like(502, RESET ". reset reason: connection termination");
+    expect_like(502, RESET ". reset reason: remote reset");
+    expect_like(502, RESET ". reset reason: one of a later version");
+    expect_like(502, RESET ". retried and the latest reset reason: remote connection failure");
+    expect_like(503, RESET ". reset reason: connection failure, transport failure reason: TLS");
+    expect_like(503, RESET ". reset reason: remote connection failure");
+    expect_like(503, RESET ". reset reason: overflow");
+    expect_like(503, "no healthy upstream");
+    expect_like(503, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_status_means_what_the_manual_says),
+        cmocka_unit_test(test_a_503_of_envoy_is_like_502_unless_nothing_was_sent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
