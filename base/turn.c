@@ -2,7 +2,28 @@
 
 #include "base/clock.h"
 
+enum {
+    BUSY_US = 4 * 1000, /* For each request: 250 a second keep the loop busy all the time. */
+    BUSY_US_MAX = 200 * 1000,
+};
+
+static _Thread_local uint64_t requests;
+static _Thread_local uint64_t busy_until_us;
+
 bool turn_is_over(uint64_t began_ms, uint64_t used_us)
 {
     return used_us >= TURN_SHARE_US && clock_wait_ns() / 1000000 >= began_ms + TURN_MS;
+}
+
+void turn_note_request(void)
+{
+    requests++;
+}
+
+uint64_t turn_busy_us(uint64_t now_us)
+{
+    uint64_t left_us = (busy_until_us > now_us ? busy_until_us - now_us : 0) + requests * BUSY_US;
+    busy_until_us = now_us + (left_us < BUSY_US_MAX ? left_us : BUSY_US_MAX);
+    requests = 0;
+    return left_us > BUSY_US_MAX / 2 ? UINT64_MAX : left_us;
 }

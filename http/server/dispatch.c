@@ -2,6 +2,7 @@
  * content type and query, in this order. */
 #include "http/server/server_internal.h"
 
+#include "base/turn.h"
 #include "http/server/cors.h"
 #include "http/server/forward.h"
 #include "http/server/identity.h"
@@ -162,6 +163,7 @@ static bool check_room(struct request *request, const struct route *route)
 void dispatch(struct request *request)
 {
     struct router_match match;
+    turn_note_request();
     switch (find_route(request, &match)) {
     case ROUTER_FOUND:
         /* Some clients escape characters that need no escape, above all "~". */

@@ -150,4 +150,4 @@ def test_a_busy_connection_ends_after_some_minutes(new_node, keeping):
     for receiver in receivers:
         wait_until(lambda: len(receiver.requests) >= 260, "two minutes have passed")
         assert receiver.requests[0][0] != receiver.requests[259][0]
-        assert not any(b"maybe-duplicate" in head for _, head, _ in receiver.requests)
+        assert not any("maybe-duplicate" in head for _, head, _ in receiver.requests)

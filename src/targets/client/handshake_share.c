@@ -1,5 +1,7 @@
 #include "handshake_share.h"
 
+#include "base/turn.h"
+
 #include <stddef.h>
 
 void handshake_share_init(struct handshake_share *share, uint32_t *waiting_shares)
@@ -11,9 +13,11 @@ void handshake_share_init(struct handshake_share *share, uint32_t *waiting_share
 }
 
 /* Returns the real time in which a share earns a microsecond. */
-static uint64_t divisor_of(const struct handshake_share *share)
+static uint64_t divisor_of(const struct handshake_share *share, bool is_busy)
 {
     uint64_t count = *share->waiting_shares;
+    if (!is_busy)
+        return count > 1 ? count : 1;
     return count > 2 ? 2 * count : 4;
 }
 
@@ -26,9 +30,12 @@ static void add(struct handshake_share *share, int64_t us)
 
 static void fill(struct handshake_share *share, uint64_t now_us)
 {
-    uint64_t earned_us = (now_us - share->filled_us) / divisor_of(share);
-    share->filled_us += earned_us * divisor_of(share);
-    add(share, (int64_t)earned_us);
+    uint64_t passed_us = now_us - share->filled_us;
+    uint64_t busy_us = passed_us < share->busy_us ? passed_us : share->busy_us;
+    add(share, (int64_t)(busy_us / divisor_of(share, true) +
+                         (passed_us - busy_us) / divisor_of(share, false)));
+    share->filled_us = now_us;
+    share->busy_us = turn_busy_us(now_us);
 }
 
 static void start_waiting(struct handshake_share *share, struct tls_handshake *handshake)
@@ -88,6 +95,10 @@ void handshake_share_end(struct handshake_share *share, struct tls_handshake *ha
 struct tls_handshake *handshake_share_next(const struct handshake_share *share, uint64_t *ret_at_us)
 {
     uint64_t debt_us = share->balance_us < 0 ? (uint64_t)-share->balance_us : 0;
-    *ret_at_us = share->filled_us + debt_us * divisor_of(share);
+    uint64_t slow_us = share->busy_us / divisor_of(share, true);
+    *ret_at_us =
+        share->filled_us + (debt_us <= slow_us
+                                ? debt_us * divisor_of(share, true)
+                                : share->busy_us + (debt_us - slow_us) * divisor_of(share, false));
     return TAILQ_FIRST(&share->waiting);
 }

@@ -1,8 +1,9 @@
 /* handshake_share.h - limits the loop's time that a publisher's TLS handshakes take; without I/O.
  *
  * A handshake takes up to a millisecond of CPU, or ten with a client certificate, and a target that
- * keeps no connection needs one for each message. Each publisher has a token bucket that fills at a
- * quarter of real time. If more than two publishers wait, they divide a half. Costs are real time
+ * keeps no connection needs one for each message. Each publisher has a token bucket. While the loop is
+ * busy with other requests (base/turn.h), that fills at a quarter of real time, and more than two
+ * publishers that wait divide a half. Otherwise they divide all of it. Costs are real time
  * too, not CPU time, so that the share also holds when the loop gets only a part of a core.
  *
  * A request waits before it connects, so that no time-out runs at either end. The cost is known only
@@ -37,6 +38,7 @@ struct handshake_share {
     int64_t balance_us;
     int64_t estimate_us;
     uint64_t filled_us; /* When the balance was last brought up to date. */
+    uint64_t busy_us;   /* For how long the loop counted as busy from then on. */
     TAILQ_HEAD(, tls_handshake) waiting;
 };
 

@@ -2,6 +2,7 @@
 #include "src/targets/client/handshake_share.h"
 
 #include "base/clock.h"
+#include "base/turn.h"
 #include "src/targets/client/http_call.h"
 #include "tests/random.h"
 
@@ -59,28 +60,37 @@ static void step(struct sender *sender, uint64_t now_us)
         assert_true(sender->begun - begun <= 1);
 }
 
-static void run_seed(uint64_t random)
+static uint64_t began_us; /* Of a seed. */
+
+static void run_seed(uint64_t random, bool is_busy)
 {
+    began_us += 2 * (uint64_t)RUN_US;
     static struct sender senders[PUBLISHERS_MAX];
     uint32_t waiting_shares = 0;
     uint32_t count = 1 + random_below(&random, PUBLISHERS_MAX);
+    for (int i = 0; is_busy && i < 100; i++)
+        turn_note_request();
     for (struct sender *sender = senders; sender < senders + count; sender++) {
         *sender = (struct sender){.window = WINDOW_MAX >> random_below(&random, 2)};
         sender->cost_us = 300 + (random_below(&random, 16000) >> random_below(&random, 6));
-        sender->round_trip_us = 1 + random_below(&random, 100 * 1000);
+        sender->round_trip_us = 1 + random_below(&random, is_busy ? 100 * 1000 : 20 * 1000);
         handshake_share_init(&sender->share, &waiting_shares);
         for (uint32_t i = 0; i < sender->window; i++)
-            try_to_begin(sender, &sender->handshakes[i], RUN_US); /* After a long rest. */
+            try_to_begin(sender, &sender->handshakes[i], began_us); /* After a long rest. */
         assert_in_range(sender->begun, 16, 32);
     }
-    for (uint64_t now_us = RUN_US; now_us < 2 * RUN_US; now_us += 1000)
+    for (uint64_t now_us = began_us; now_us < began_us + RUN_US; now_us += 250) {
+        if (is_busy)
+            turn_note_request();
         for (uint32_t i = 0; i < count; i++)
             step(&senders[i], now_us);
-    uint64_t due_us = count == 1 ? RUN_US / 4 : RUN_US / 2 / count;
+    }
+    (void)turn_busy_us(began_us + RUN_US);
+    uint64_t due_us = !is_busy ? RUN_US / count : count == 1 ? RUN_US / 4 : RUN_US / 2 / count;
     for (struct sender *sender = senders; sender < senders + count; sender++) {
         assert_in_range(sender->used_us, due_us * 97 / 100, due_us * 103 / 100);
         for (uint32_t i = 0; i < sender->window; i++)
-            handshake_share_end(&sender->share, &sender->handshakes[i], 0, 2 * RUN_US);
+            handshake_share_end(&sender->share, &sender->handshakes[i], 0, began_us + RUN_US);
     }
     assert_int_equal(waiting_shares, 0);
 }
@@ -89,7 +99,14 @@ static void test_one_publisher_gets_a_quarter_and_many_divide_a_half(void **stat
 {
     (void)state;
     for (uint64_t seed = random_seed(1), i = 0; i < SEEDS; i++)
-        run_seed(seed + i);
+        run_seed(seed + i, true);
+}
+
+static void test_publishers_divide_all_of_an_idle_loop(void **state)
+{
+    (void)state;
+    for (uint64_t seed = random_seed(1), i = 0; i < SEEDS; i++)
+        run_seed(seed + i, false);
 }
 
 static void test_a_pause_of_the_process_costs_a_second_at_most(void **state)
@@ -198,6 +215,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_publisher_gets_a_quarter_and_many_divide_a_half),
+        cmocka_unit_test(test_publishers_divide_all_of_an_idle_loop),
         cmocka_unit_test(test_a_pause_of_the_process_costs_a_second_at_most),
         cmocka_unit_test(test_a_request_that_waits_does_not_time_out),
     };
