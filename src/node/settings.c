@@ -226,15 +226,15 @@ static bool parse_number(const char *text, const struct setting *setting, uint64
 
 static bool parse_switch(const char *text, bool *ret_on)
 {
-    *ret_on = strcmp(text, "true") == 0 || strcmp(text, "1") == 0;
-    return *ret_on || strcmp(text, "false") == 0 || strcmp(text, "0") == 0;
+    *ret_on = strcasecmp(text, "true") == 0 || strcasecmp(text, "1") == 0;
+    return *ret_on || strcasecmp(text, "false") == 0 || strcasecmp(text, "0") == 0;
 }
 
 static bool parse_level(const char *text, enum logger_level *ret_level)
 {
     static const char *const names[] = {"debug", "info", "warn", "error"};
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(text, names[i]) == 0) {
+        if (strcasecmp(text, names[i]) == 0) {
             *ret_level = (enum logger_level)i;
             return true;
         }
@@ -252,7 +252,7 @@ static const char *const tls_modes[] = {
 static bool parse_tls(const char *text, enum secure_mode *ret_mode)
 {
     for (unsigned i = SECURE_ALLOW; i <= SECURE_REQUIRE; i++) {
-        if (strcmp(text, tls_modes[i]) == 0) {
+        if (strcasecmp(text, tls_modes[i]) == 0) {
             *ret_mode = (enum secure_mode)i;
             return true;
         }
@@ -374,8 +374,8 @@ static bool set_value(struct settings *settings, const struct setting *setting, 
     case KIND_ORIGINS:
         return add_to_list(field, setting, text);
     case KIND_POLICY:
-        *(bool *)field = strcmp(text, "strict") == 0;
-        return *(bool *)field || strcmp(text, "default") == 0;
+        *(bool *)field = strcasecmp(text, "strict") == 0;
+        return *(bool *)field || strcasecmp(text, "default") == 0;
     case KIND_TLS:
         return parse_tls(text, field);
     case KIND_MEMBERS:
@@ -392,8 +392,8 @@ static bool set_value(struct settings *settings, const struct setting *setting, 
     case KIND_LEVEL:
         return parse_level(text, field);
     case KIND_FORMAT:
-        *(enum logger_format *)field = strcmp(text, "json") == 0 ? LOGGER_JSON : LOGGER_TEXT;
-        return strcmp(text, "json") == 0 || strcmp(text, "text") == 0;
+        *(enum logger_format *)field = strcasecmp(text, "json") == 0 ? LOGGER_JSON : LOGGER_TEXT;
+        return strcasecmp(text, "json") == 0 || strcasecmp(text, "text") == 0;
     }
     return false;
 }
@@ -579,8 +579,15 @@ static void settle_pubsub(struct settings *settings)
     size_t length = strlen(emulator);
     while (length > 0 && emulator[length - 1] == '/')
         length--;
-    snprintf(endpoint, sizeof endpoint, "%s%.*s", strstr(emulator, "://") == NULL ? "http://" : "",
-             (int)length, emulator);
+    bool has_scheme = strstr(emulator, "://") != NULL;
+    const char *port = strrchr(emulator, ':');
+    /* gcloud writes an IPv6 address without brackets: "::1:8085". */
+    if (!has_scheme && emulator[0] != '[' && port != strchr(emulator, ':'))
+        snprintf(endpoint, sizeof endpoint, "http://[%.*s]%.*s", (int)(port - emulator), emulator,
+                 (int)(emulator + length - port), port);
+    else
+        snprintf(endpoint, sizeof endpoint, "%s%.*s", has_scheme ? "" : "http://", (int)length,
+                 emulator);
     settings->pubsub_endpoint = endpoint;
     settings->pubsub_credentials = NULL;
 }
