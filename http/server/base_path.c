@@ -19,3 +19,18 @@ struct slice base_path_of(const char *url)
         start++;
     return slice_of(rest.data + start, end - start);
 }
+
+struct slice base_path_remove(const char *url, const struct route *routes, struct slice path)
+{
+    struct slice base = base_path_of(url);
+    struct router_match match;
+    if (base.length == 0 || path.length < base.length ||
+        memcmp(path.data, base.data, base.length) != 0 ||
+        router_find(routes, slice_text("GET"), path, &match) != ROUTER_NONE)
+        return path;
+    if (path.length == base.length)
+        return slice_text("/");
+    return path.data[base.length] == '/'
+               ? slice_of(path.data + base.length, path.length - base.length)
+               : path;
+}

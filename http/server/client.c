@@ -1,5 +1,6 @@
 #include "http/server/client.h"
 
+#include "http/server/base_path.h"
 #include "http/server/compression.h"
 #include "http/server/cors.h"
 #include "http/server/server_internal.h"
@@ -241,6 +242,8 @@ static struct request *request_new(struct http_server *server, struct exchange *
     request->body = exchange->body;
     take_fields(request, exchange);
     request_begin(request, exchange->method, exchange->target);
+    request->path =
+        base_path_remove(server->options.advertised, server->options.routes, request->path);
     if (!request_find_header(request, "x-request-id", &request->id) || !id_is_sane(request->id))
         request->id = new_id(server, client->id);
     LIST_INSERT_HEAD(&server->requests, request, link);

@@ -69,16 +69,8 @@ static const char unknown_token[] =
     "This token is unknown: it was never created, has expired, or was revoked or rotated.";
 static const char ended_session[] = "The session has ended: sign in again.";
 
-/* A proxy may ask browsers for a password of its own, which they then add to every request. */
-static bool may_be_of_proxy(const struct request *request)
-{
-    struct slice value, session;
-    return request_find_header(request, "authorization", &value) &&
-           slice_take_prefix(&value, "basic ") && session_cookie_find(request, &session);
-}
-
-/* Finds the caller by the header Authorization or else by the cookie. Returns NULL, or why there is
- * none. The caller's texts are borrowed. */
+/* Finds the caller by the header Authorization or else by the cookie: a proxy may add credentials of
+ * its own to every request. Returns NULL, or why there is none. The caller's texts are borrowed. */
 static const char *find_caller(const struct request *request, struct arena *arena,
                                struct backend_caller *ret_caller, bool *ret_by_cookie)
 {
@@ -86,11 +78,12 @@ static const char *find_caller(const struct request *request, struct arena *aren
     struct slice token, session;
     const char *fault = read_header(request, arena, &token);
     *ret_by_cookie = false;
-    if (fault != NULL || identity_of_token(request, token, ret_caller))
-        return fault;
-    if (token.data != NULL && !may_be_of_proxy(request))
-        return unknown_token;
-    if (backend->session_caller == NULL || !session_cookie_find(request, &session))
+    if (identity_of_token(request, token, ret_caller))
+        return NULL;
+    bool has_cookie = backend->session_caller != NULL && session_cookie_find(request, &session);
+    if (!has_cookie && (fault != NULL || token.data != NULL))
+        return fault != NULL ? fault : unknown_token;
+    if (!has_cookie)
         return "This needs a token: the header Authorization with Bearer and the token, or Basic "
                "with the token as the password.";
     if (!backend->session_caller(backend->context, session, ret_caller))
@@ -116,13 +109,22 @@ enum identity_found identity_find(struct request *request, struct backend_caller
 
 /* ---- Admission ---- */
 
+/* Browsers send Sec-Fetch-Mode only over TLS and to localhost, so the web admin adds a header of its
+ * own. Its stream of events cannot, but has the cookie. */
+static bool is_of_browser(const struct request *request)
+{
+    struct slice value;
+    return request_find_header(request, "sec-fetch-mode", &value) ||
+           request_find_header(request, "x-requested-with", &value) ||
+           session_cookie_find(request, &value);
+}
+
 /* Some clients that were given a name and a password send them only when Basic is asked for. A
  * browser would show a dialog for it. */
 static void challenge(struct request *request)
 {
-    struct slice mode;
     request_header(request, "www-authenticate", slice_text("Bearer realm=\"postoffice\""));
-    if (!request_find_header(request, "sec-fetch-mode", &mode))
+    if (!is_of_browser(request))
         request_header(request, "www-authenticate", slice_text("Basic realm=\"postoffice\""));
 }
 

@@ -54,6 +54,21 @@ static bool is_direct(const struct self_target_guard *guard, const struct endpoi
     return direct;
 }
 
+/* A node also answers outside the path of its URL. It is taken to be one if it has this node's port
+ * on the host of a member. */
+static bool is_member(const struct self_target_guard *guard, const struct endpoint *endpoint,
+                      const struct cluster_member *members, unsigned count)
+{
+    struct endpoint raft;
+    bool has_host = false, has_port = false;
+    for (unsigned i = 0; i < count; i++)
+        has_host |= endpoint_parse(members[i].address, &raft, NULL) == 0 &&
+                    endpoint_same_host(&raft, endpoint);
+    for (uint32_t i = 0; i < guard->own_count; i++)
+        has_port |= guard->parts.policy->own[i].port == endpoint->port;
+    return has_host && has_port;
+}
+
 static void keep_url(struct self_target_guard *guard, const char *url,
                      const struct cluster_member *members, unsigned count)
 {
@@ -61,7 +76,8 @@ static void keep_url(struct self_target_guard *guard, const char *url,
     struct slice path = base_path_of(url);
     if (!endpoint_of_url(slice_text(url), &endpoint))
         return;
-    if (path.length == 0 && is_direct(guard, &endpoint, members, count))
+    if (path.length == 0 ? is_direct(guard, &endpoint, members, count)
+                         : is_member(guard, &endpoint, members, count))
         keep(guard, true, &endpoint);
     else
         address_policy_own_url(guard->parts.policy, &endpoint, path);

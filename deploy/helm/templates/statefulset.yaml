@@ -2,13 +2,29 @@
 {{- fail "replicas: a cluster begins with one node or with three, so 2 is not possible" }}
 {{- end }}
 
+{{- /* The path of the web admin: the Ingress's first that is plain, and is none of the node's own. */}}
+{{- define "postoffice.basePath" }}
+{{- $paths := list }}
+{{- if (.Values.ingress).enabled }}
+{{- range .Values.ingress.hosts }}
+{{- range .paths | default (list (dict "path" "/")) }}
+{{- $path := toString .path }}
+{{- if and (regexMatch "^/[A-Za-z0-9._~/-]*$" $path) (not (regexMatch "^/(api|in|metrics|livez|readyz)(/|$)" $path)) }}
+{{- $paths = append $paths (trimSuffix "/" $path) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if and $paths (not (has "" $paths)) }}{{ first $paths }}{{ end }}
+{{- end }}
+
 {{- define "postoffice.env" }}
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 - {name: SET, value: {{ include "postoffice.name" . | quote }}}
 - {name: NODES, value: {{ include "postoffice.name" . }}-nodes}
 - {name: POSTOFFICE_RAFT_ADVERTISE, value: "$(POD_NAME).$(NODES):4001"}
-- {name: POSTOFFICE_ADVERTISE_URL, value: "{{ include "postoffice.scheme" . }}://$(POD_NAME).$(NODES):4000"}
+- {name: POSTOFFICE_ADVERTISE_URL, value: "{{ include "postoffice.scheme" . }}://$(POD_NAME).$(NODES):4000{{ include "postoffice.basePath" . }}"}
 - {name: POSTOFFICE_RAFT_LISTEN, value: "[::]:4001"}
 - {name: POSTOFFICE_REJOIN, value: "true"}
 - name: POSTOFFICE_INITIAL_CLUSTER

@@ -111,8 +111,10 @@ static void test_reading_by_cookie(void **state)
     expect("GET", "/api/topics", "Cookie: postoffice-session-" ID "=bad\r\n", "", 401);
     expect_text("sign in again");
     expect("GET", "/api/topics", "Cookie: postoffice-session-" ID "x=good-session\r\n", "", 401);
-    /* The header goes first. */
-    expect("GET", "/api/topics", COOKIE "Authorization: Bearer bad\r\n", "", 401);
+    /* The header may be that of a proxy. */
+    expect("GET", "/api/topics", COOKIE "Authorization: Bearer bad\r\n", "", 200);
+    expect("GET", "/api/topics", COOKIE "Authorization: Negotiate abc\r\n", "", 200);
+    expect("POST", "/api/publishers/7/pause", COOKIE "Authorization: Bearer bad\r\n", "", 403);
     house.fake.revoked = true;
     expect("GET", "/api/topics", COOKIE, "", 401);
 }
