@@ -27,13 +27,85 @@ static bool holds(struct slice where, struct slice text)
     return memmem(where.data, where.length, text.data, text.length) != NULL;
 }
 
+/* ---- Pieces of JSON with other white space ---- */
+
+static const char punctuation[] = "{}[]:,";
+
+static bool is_among(uint8_t byte, const char *set)
+{
+    return byte != 0 && strchr(set, byte) != NULL;
+}
+
+/* Appends JSON without the white space around its punctuation. That punctuation becomes bytes that
+ * UTF-8 lacks, so that it matches nothing within a string. */
+static void add_compact(struct encoder *out, struct slice json, bool in_string)
+{
+    size_t spaces = 0;
+    bool follows_mark = false;
+    for (size_t i = 0; i < json.length; i++) {
+        uint8_t byte = json.data[i];
+        bool is_space = !in_string && is_among(byte, " \t\r\n");
+        if (is_space && follows_mark)
+            continue;
+        follows_mark = !in_string && is_among(byte, punctuation);
+        if (follows_mark) {
+            out->length -= spaces;
+            byte = (uint8_t)(0xf8 + (strchr(punctuation, byte) - punctuation));
+        }
+        spaces = is_space ? spaces + 1 : 0;
+        encoder_u8(out, byte);
+        if (byte == '\\' && i + 1 < json.length)
+            encoder_u8(out, json.data[++i]);
+        in_string ^= byte == '"';
+    }
+}
+
+/* Returns whether the text has punctuation, and the payload all of its words. Few payloads pass. */
+static bool may_hold_piece(struct slice payload, struct slice text)
+{
+    bool has_punctuation = false;
+    for (size_t i = 0; i < text.length; i++)
+        has_punctuation |= is_among(text.data[i], punctuation);
+    for (size_t from = 0, i = 0; has_punctuation && i <= text.length; i++) {
+        if (i < text.length && !is_among(text.data[i], "{}[]:, \t\r\n"))
+            continue;
+        if (i > from && !holds(payload, slice_of(text.data + from, i - from)))
+            return false;
+        from = i + 1;
+    }
+    return has_punctuation;
+}
+
+/* The piece may begin within a string or outside. */
+static bool holds_piece(struct slice payload, struct slice text, struct encoder *readable)
+{
+    struct encoder compact = {0}, piece = {0};
+    bool found = false;
+    add_compact(&compact, payload, false);
+    readable->length = 0;
+    json_unescape(encoder_slice(&compact), readable);
+    for (int in_string = 0; in_string < 2 && !found; in_string++) {
+        piece.length = 0;
+        add_compact(&piece, text, in_string);
+        found = holds(encoder_slice(&compact), encoder_slice(&piece)) ||
+                holds(encoder_slice(readable), encoder_slice(&piece));
+    }
+    encoder_close(&compact);
+    encoder_close(&piece);
+    return found;
+}
+
 bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable)
 {
     if (text.length == 0 || holds(payload, text))
         return true;
-    if (!holds(payload, slice_text("\\")))
-        return false;
-    readable->length = 0;
-    json_unescape(payload, readable);
-    return holds(encoder_slice(readable), text);
+    bool may_hold = may_hold_piece(payload, text);
+    if (holds(payload, slice_text("\\"))) {
+        readable->length = 0;
+        json_unescape(payload, readable);
+        if (holds(encoder_slice(readable), text))
+            return true;
+        may_hold = may_hold || may_hold_piece(encoder_slice(readable), text);
+    }
+    return may_hold && holds_piece(payload, text, readable);
 }

@@ -11,7 +11,8 @@
 bool field_equals(const struct json_value *value, struct slice text);
 
 /* Returns whether the payload contains the text, as published or with its escapes decoded: many
- * clients escape all that is not ASCII. Overwrites `readable`. */
+ * clients escape all that is not ASCII. White space around JSON's punctuation does not count.
+ * Overwrites `readable`. */
 bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable);
 
 /* field_texts() returns the one or two texts that the value is equal to. They are borrowed or in
