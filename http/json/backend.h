@@ -14,6 +14,7 @@
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/process.h"
+#include "base/table.h"
 #include "http/json/event_ring.h"
 #include "http/rules/activity.h"
 #include "http/rules/limited.h"
@@ -88,6 +89,8 @@ struct backend_publisher_create {
     struct publisher_options options;
     bool active; /* False: the publisher begins paused. */
     bool from_now;
+    uint32_t after_id; /* It begins where this publisher was deleted, or else from now; 0: none. */
+    struct slice name; /* It is not among the options: if it cannot be had, it is left out. */
 };
 
 struct backend_topic_change {
@@ -222,6 +225,7 @@ struct backend_messages {
     uint64_t searched_ms;      /* See storage/search/search.h. */
     uint64_t matched;          /* A dry run counts all messages, and `all` is a sample. */
     uint64_t last_id;          /* No later message was counted; 0: none was. */
+    const uint64_t *by_state;  /* It splits `matched` by enum delivery_state. */
 
     /* These describe a single message. */
     const uint32_t *replicas; /* These members certainly have it; NULL: that is unknown. */
@@ -275,6 +279,7 @@ struct backend_result {
         const struct audit_page *audit;
         const struct history_page *history;
         struct trouble_list *troubles; /* The receiver may add to it. */
+        struct slice former;           /* See storage/model/former_publishers.h. */
         struct slice outgoing;         /* This is a request to a target, as JSON. */
         struct slice forwarded;        /* This is the leader's answer, encoded. */
     };
@@ -321,8 +326,12 @@ enum {
 
 /* This is the state of the file of `serve --definitions` while this node leads. */
 struct backend_definitions {
-    const char *state; /* "applying", "applied" or "failed"; NULL: there is none. */
-    char reason[768];  /* Why it is not applied; empty: it is, or will be. */
+    const char
+        *state; /* "applying", "applied", "held", "differs" or "failed"; NULL: there is none. */
+    char reason[768]; /* Why it is not applied; empty: it is, or will be. */
+    /* These have an entry for each id that the file defines. They are borrowed from the reconciler. */
+    struct table topics;
+    struct table publishers;
 };
 
 struct backend_status {
@@ -406,6 +415,7 @@ struct backend_metrics {
     uint64_t scrub_errors;
     uint64_t disk_free_bytes;
     uint64_t disk_reserve_bytes;
+    uint64_t disk_room_bytes;
     uint64_t certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
     uint64_t idempotency_keys;
     uint64_t idempotency_keys_limit;
@@ -561,6 +571,8 @@ struct backend {
     /* Sends the message now, as a test, and sets `publishers.test`. Errors: ERR_BUSY. */
     void (*publisher_test)(void *context, uint64_t ticket, uint32_t id,
                            const struct message *message);
+    /* Sets `former`. Errors: ERR_NOT_FOUND. */
+    void (*former_publishers)(void *context, uint64_t ticket, struct slice topic);
     /* Sets `failures`, with the most frequent one first. Errors: ERR_NOT_FOUND. */
     void (*publisher_errors)(void *context, uint64_t ticket, enum backend_consistency consistency,
                              uint32_t id);

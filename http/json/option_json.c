@@ -8,6 +8,7 @@
 #include "http/rules/publisher_secrets.h"
 #include "http/rules/target.h"
 #include "http/wire/head.h"
+#include "storage/model/publisher_name.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -361,6 +362,16 @@ static void read_client_key(struct body_fields *fields, const struct option_info
         tell_invalid(fields, option->name, fault);
 }
 
+static void read_publisher_name(struct body_fields *fields, const struct option_info *option,
+                                void *member)
+{
+    struct slice *name = member;
+    *name = slice_of(NULL, 0);
+    if (body_fields_text(fields, option->name, BODY_OPTIONAL, SIZE_MAX, name) &&
+        !publisher_name_is_valid(*name))
+        tell_invalid(fields, option->name, "a name has " PUBLISHER_NAME_RULE);
+}
+
 static void read_url(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct slice text = {0};
@@ -477,6 +488,7 @@ static const struct {
     [OPTION_PATTERNS] = {read_list, write_list},
     [OPTION_ORIGIN] = {read_origin, write_origin},
     [OPTION_HEADER_NAME] = {read_header_name, write_text},
+    [OPTION_PUBLISHER_NAME] = {read_publisher_name, write_text},
     [OPTION_PLACE] = {read_place, write_text},
     [OPTION_HEADERS] = {read_headers, write_headers},
     [OPTION_STATUSES] = {read_statuses, write_statuses},

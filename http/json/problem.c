@@ -262,7 +262,8 @@ void problem_write_warnings(const struct problem_warnings *warnings, struct json
                  similar == NULL ? "" : ": maybe \"", similar == NULL ? "" : similar,
                  similar == NULL ? "" : "\" was meant");
         struct encoder pointer = {0};
-        write_step(&pointer, warnings->fields[i]);
+        if (warnings->fields[i].length > 0 || warnings->texts[i] == NULL)
+            write_step(&pointer, warnings->fields[i]);
         json_write_begin(json, '{');
         json_member_text(json, "pointer", encoder_slice(&pointer));
         json_member_string(json, "detail", warnings->texts[i] != NULL ? warnings->texts[i] : words);

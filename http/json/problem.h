@@ -76,7 +76,7 @@ void problem_parameter(struct problem *problem, const char *name, const char *te
 void problem_header(struct problem *problem, const char *name, const char *text);
 /* Adds a member of the body that is ignored. */
 void problem_warn(struct problem *problem, struct slice field, const char *similar);
-/* Adds a warning about a field that is accepted. */
+/* Adds a warning about a field that is accepted, or with "" about the whole request. */
 void problem_advise(struct problem *problem, const char *field, const char *text);
 
 /* Maps an ERR_* code to its HTTP status and text. `field` and `detail` may be NULL. */

@@ -2,6 +2,7 @@
 #include "base/bounds.h"
 #include "http/json/publisher_options.h"
 #include "http/json/request_body.h"
+#include "storage/model/publisher_name.h"
 
 #include <assert.h>
 
@@ -26,8 +27,25 @@ static void add_conflict(const struct publisher_options *options, struct problem
         problem_field(problem, field, text);
 }
 
-static const char *const names[] = {"topic", "type", "active", "from_now", PUBLISHER_OPTION_NAMES};
+static const char *const names[] = {
+    "topic", "type", "active", "from_now", "after_publisher", PUBLISHER_OPTION_NAMES};
 static_assert(sizeof names / sizeof *names - 1 <= BODY_FIELDS_MAX, "a body can hold all options");
+
+/* Takes `name` out of the fields. Clients of versions that ignored it may send anything there. */
+static void take_name(struct body_fields *fields, struct slice *ret_name)
+{
+    const struct json_value *value = body_fields_filled(fields, "name");
+    struct slice name;
+    if (value == NULL)
+        return;
+    if (value->kind == KIND_STRING && json_value_text(value, fields->arena, &name) == 0 &&
+        publisher_name_is_valid(name))
+        *ret_name = name;
+    else
+        problem_advise(fields->problem, "name",
+                       "is invalid and was ignored: a name has " PUBLISHER_NAME_RULE);
+    fields->values[value - fields->values].kind = KIND_NULL;
+}
 
 void request_body_publisher(struct slice body, struct arena *arena, struct problem *problem,
                             struct backend_publisher_create *ret_create)
@@ -46,6 +64,10 @@ void request_body_publisher(struct slice body, struct arena *arena, struct probl
         publisher_options_init_link(&ret_create->options);
     body_fields_boolean(&fields, "active", BODY_OPTIONAL, &ret_create->active);
     body_fields_boolean(&fields, "from_now", BODY_OPTIONAL, &ret_create->from_now);
+    body_fields_integer(&fields, "after_publisher", 1, UINT32_MAX, &ret_create->after_id);
+    if (ret_create->from_now && ret_create->after_id != 0)
+        problem_field(problem, "after_publisher", "cannot be combined with from_now");
+    take_name(&fields, &ret_create->name);
     options_read(&publisher_option_table, &fields, false, &ret_create->options);
     add_conflict(&ret_create->options, problem);
 }
@@ -62,6 +84,8 @@ void request_body_publisher_change(struct slice body, struct arena *arena, struc
     body_fields_forbid(&fields, "topic", "cannot be changed");
     body_fields_forbid(&fields, "type", "cannot be changed");
     body_fields_forbid(&fields, "from_now", "cannot be changed after the publisher was created");
+    body_fields_forbid(&fields, "after_publisher",
+                       "cannot be changed after the publisher was created");
     ret_change->gives_active =
         body_fields_value(&fields, "active") != NULL &&
         body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_change->active);

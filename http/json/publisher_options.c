@@ -2,6 +2,7 @@
 
 #include "base/client_certificate.h"
 #include "http/rules/publisher_secrets.h"
+#include "storage/model/feature_level.h"
 #include "storage/model/pull.h"
 #include "storage/model/target_mask.h"
 
@@ -166,17 +167,36 @@ void publisher_options_tell_gap(const struct publisher_options *options, struct 
         problem_field(problem, field, text);
 }
 
-void publisher_options_write(struct json_writer *json, const struct publisher_options *options,
-                             bool clear)
+static bool is_written_last(const struct option_info *option)
+{
+    return option->level >= FEATURE_LEVEL_NAMES;
+}
+
+void publisher_options_write_first(struct json_writer *json,
+                                   const struct publisher_options *options, bool clear)
 {
     json_member_string(json, "type", publisher_type_text(options->type));
     OPTIONS_FOREACH (option, publisher_option_table) {
         const void *member = option_member(option, options);
         if (clear && member == &options->secret)
             json_member_text_or_null(json, option->name, options->secret);
-        else
+        else if (!is_written_last(option))
             option_write(json, option, options);
     }
+}
+
+void publisher_options_write_last(struct json_writer *json, const struct publisher_options *options)
+{
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if (is_written_last(option))
+            option_write(json, option, options);
+}
+
+void publisher_options_write(struct json_writer *json, const struct publisher_options *options,
+                             bool clear)
+{
+    publisher_options_write_first(json, options, clear);
+    publisher_options_write_last(json, options);
 }
 
 const char *publisher_type_text(enum publisher_type type)

@@ -4,6 +4,7 @@
 #include "http/rules/diagnosis.h"
 
 #include "base/clock.h"
+#include "storage/model/target_host.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -178,7 +179,7 @@ void publisher_write(struct json_writer *json, const struct backend_result *resu
     const struct publisher_view *view = &result->publishers.all[index];
     json_member_u64(json, "id", view->publisher.id);
     json_member_text(json, "topic", view->publisher.topic);
-    publisher_options_write(json, &view->publisher.options, clear);
+    publisher_options_write_first(json, &view->publisher.options, clear);
     publisher_write_state(json, result, index);
     json_member_time(json, "created_at", view->publisher.created_ms);
     json_member_time(json, "updated_at", view->publisher.updated_ms);
@@ -186,4 +187,8 @@ void publisher_write(struct json_writer *json, const struct backend_result *resu
     write_activity(json, activity_of(result, index));
     struct diagnosis diagnosis = diagnose(view, activity_of(result, index), clock_wall_ms());
     diagnosis_write(json, &diagnosis);
+    struct arena arena = {0};
+    json_member_text(json, "host", target_host(view->publisher.options.target, &arena));
+    arena_close(&arena);
+    publisher_options_write_last(json, &view->publisher.options);
 }

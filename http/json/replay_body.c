@@ -70,6 +70,39 @@ static void read_failure(struct body_fields *fields, struct failure_filter *fail
         failure->status = (uint16_t)status;
 }
 
+static bool has_clauses(struct slice filter)
+{
+    struct json_scan scan = json_scan_of(filter);
+    struct json_value name, part, clause;
+    if (filter.length == 0 || !json_scan_enter(&scan, KIND_OBJECT))
+        return false;
+    while (json_scan_member(&scan, &name, &part)) {
+        struct json_scan clauses = json_scan_of(part.span);
+        if (part.kind == KIND_OBJECT && json_scan_enter(&clauses, KIND_OBJECT) &&
+            json_scan_member(&clauses, &name, &clause))
+            return true;
+    }
+    return false;
+}
+
+/* A script whose variable is empty does not mean all messages. */
+static void refuse_empty(struct body_fields *fields, struct slice filter)
+{
+    static const char *const selectors[] = {"from", "to", "state", "class", "status", "key", "q"};
+    static const char text[] = "is empty: leave it out to take all messages";
+    const struct json_value *value;
+    for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++) {
+        value = body_fields_value(fields, selectors[i]);
+        if (value != NULL && value->kind != KIND_NULL &&
+            body_fields_filled(fields, selectors[i]) == NULL)
+            problem_field(fields->problem, selectors[i], text);
+    }
+    value = body_fields_value(fields, "filter");
+    if (fields->problem->status == 0 && value != NULL && value->kind != KIND_NULL &&
+        !has_clauses(filter))
+        problem_field(fields->problem, "filter", text);
+}
+
 void request_body_replay(struct slice body, struct arena *arena, struct problem *problem,
                          struct backend_replay *ret_replay)
 {
@@ -92,6 +125,7 @@ void request_body_replay(struct slice body, struct arena *arena, struct problem 
     body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &request->key);
     body_fields_text(&fields, "q", BODY_OPTIONAL, BOUND_SEARCH_TEXT, &request->text);
     body_fields_filter(&fields, "filter", &ret_replay->filter);
+    refuse_empty(&fields, ret_replay->filter);
     body_fields_boolean(&fields, "apply_filter", BODY_OPTIONAL, &request->apply_filter);
     if (request->apply_filter && request->action == REPLAY_DISCARD)
         problem_field(problem, "apply_filter", "is only for the action send");

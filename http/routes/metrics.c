@@ -109,13 +109,15 @@ static const struct series all[] = {
            "Free bytes of the data directory's file system."),
     SERIES("disk_reserve_bytes", GAUGE, disk_reserve_bytes,
            "Free bytes below which publishing is refused (--min-free-bytes)."),
+    SERIES("disk_room_bytes", GAUGE, disk_room_bytes,
+           "Bytes of further messages that the disk takes, including free pages of the store."),
     SERIES("idempotency_keys", GAUGE, idempotency_keys, "Idempotency keys in the store."),
     SERIES("idempotency_keys_limit", GAUGE, idempotency_keys_limit,
            "Number of keys at which requests with a new key are refused."),
     SERIES("proposals_waiting_bytes", GAUGE, proposals_waiting_bytes,
            "Bytes of commands waiting to be written to the log."),
     SERIES("definitions_unapplied", GAUGE, definitions_unapplied,
-           "1 while this node leads and cannot apply all of its --definitions."),
+           "1 while this node leads and the cluster differs from its --definitions."),
     SERIES("recovered_messages_total", COUNTER, recovered, "Messages fetched from origin hosts."),
     SERIES("recovery_hosts", GAUGE, recovery_hosts, "Origin hosts that the leader polls."),
     SERIES("recovery_hosts_failing", GAUGE, recovery_hosts_failing,
@@ -176,6 +178,7 @@ static void on_metrics(struct request *request, const struct backend_result *res
     metrics_write_publishers(&request->answer, result, clock_wall_ms());
     trouble_write_metrics(request, result->publishers.metrics->troubles);
     request_write_server_metrics(request);
+    metrics_write_hosts(&request->answer, result);
     request_send(request, 200, "text/plain; version=0.0.4; charset=utf-8");
 }
 

@@ -6,6 +6,7 @@
 #include "base/client_certificate.h"
 #include "http/routes/resources.h"
 #include "http/rules/diagnosis.h"
+#include "storage/model/target_host.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -268,4 +269,41 @@ void metrics_write_publishers(struct encoder *out, const struct backend_result *
     for (size_t i = 0; i < sizeof counters / sizeof *counters; i++)
         write_counter(&exposition, &counters[i]);
     write_histograms(&exposition);
+}
+
+static void write_host(struct encoder *out, const char *host)
+{
+    encoder_print(out, ",host=\"");
+    for (; *host != '\0'; host++) {
+        if (*host == '"' || *host == '\\')
+            encoder_u8(out, '\\');
+        encoder_u8(out, (uint8_t)*host);
+    }
+    encoder_u8(out, '"');
+}
+
+void metrics_write_hosts(struct encoder *out, const struct backend_result *result)
+{
+    const struct exposition exposition = {.out = out, .result = result};
+    const struct trouble_list *troubles = result->publishers.metrics->troubles;
+    struct arena arena = {0};
+    write_family(&exposition, "info", "gauge", "1, with labels that describe the publisher.");
+    for (uint32_t i = 0; i < result->publishers.count; i++) {
+        const struct publisher_options *options = &result->publishers.all[i].publisher.options;
+        write_labels(&exposition, "info", i);
+        write_host(out, (const char *)target_host(options->target, &arena).data);
+        encoder_print(out, ",name=\"");
+        encoder_bytes(out, options->name);
+        encoder_print(out, "\"} 1\n");
+    }
+    arena_close(&arena);
+    write_family(
+        &exposition, "held_bytes", "gauge",
+        "Estimated size of the undelivered messages of the publisher that holds the most.");
+    if (troubles == NULL || troubles->holder.publisher_id == 0)
+        return;
+    encoder_print(out, "postoffice_publisher_held_bytes{publisher=\"%" PRIu32 "\",topic=\"%s\"",
+                  troubles->holder.publisher_id, troubles->holder.topic);
+    write_host(out, troubles->holder.host);
+    encoder_print(out, "} %" PRIu64 "\n", troubles->holder.bytes);
 }

@@ -8,5 +8,7 @@
 /* Appends the families for result->publishers. */
 void metrics_write_publishers(struct encoder *out, const struct backend_result *result,
                               uint64_t now_ms);
+/* Appends the series that name publishers' hosts. */
+void metrics_write_hosts(struct encoder *out, const struct backend_result *result);
 
 #endif

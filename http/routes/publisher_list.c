@@ -83,6 +83,14 @@ static void read_cursor(const struct query_string *query, struct publisher_query
     list->after.id = (uint32_t)id;
 }
 
+static void read_text(const struct query_string *query, const char *name, struct slice *ret_text,
+                      struct problem *problem)
+{
+    if (query_string_get(query, name, ret_text) &&
+        (ret_text->length < 1 || ret_text->length > BOUND_SEARCH_TEXT))
+        problem_parameter(problem, name, "is invalid: 1 to 1024 bytes are expected");
+}
+
 static void read_list(struct request *request, struct publisher_query *list,
                       struct problem *problem)
 {
@@ -93,9 +101,9 @@ static void read_list(struct request *request, struct publisher_query *list,
             problem_parameter(problem, "topic", PROBLEM_INVALID);
         identity_check_topic(request, list->topic, problem);
     }
-    if (query_string_get(query, "q", &list->text) &&
-        (list->text.length < 1 || list->text.length > BOUND_SEARCH_TEXT))
-        problem_parameter(problem, "q", "is invalid: 1 to 1024 bytes are expected");
+    read_text(query, "q", &list->text, problem);
+    read_text(query, "name", &list->name, problem);
+    read_text(query, "host", &list->host, problem);
     read_conditions(query, &list->conditions, problem);
     read_order(query, &list->order, problem);
     read_cursor(query, list, problem);

@@ -26,6 +26,24 @@ static void on_created(struct request *request, const struct backend_result *res
     send_one(request, result, 201, true);
 }
 
+static void on_created_with_name(struct request *request, const struct backend_result *result)
+{
+    const struct backend *backend = request_backend(request);
+    if (result->publishers.all[0].publisher.options.name.length == 0) {
+        struct backend_status status = {0};
+        struct problem problem = {0};
+        backend->status(backend->context, &status);
+        if (request->warnings != NULL)
+            problem.warnings = *request->warnings;
+        problem_advise(&problem, "name",
+                       status.level >= FEATURE_LEVEL_NAMES
+                           ? PROBLEM_TAKEN ", so the new publisher has none"
+                           : FEATURE_LEVEL_NEEDED("was ignored: it", 7, "0.6.0"));
+        (void)request_failed(request, &problem);
+    }
+    on_created(request, result);
+}
+
 static void on_one(struct request *request, const struct backend_result *result)
 {
     send_one(request, result, 200, false);
@@ -111,7 +129,8 @@ void publisher_create(struct request *request)
     advise_for_inbox(request, create.topic, &create.options, UINT64_MAX, &problem);
     if (request_failed(request, &problem))
         return;
-    uint64_t ticket = request_wait(request, on_created);
+    uint64_t ticket =
+        request_wait(request, create.name.length > 0 ? on_created_with_name : on_created);
     request->fail = on_not_created;
     backend->publisher_create(backend->context, ticket, &create);
 }
@@ -139,6 +158,9 @@ static bool read_change(struct request *request, struct backend_publisher_change
     const struct backend *backend = request_backend(request);
     advise_for_inbox(request, backend->publisher_topic(backend->context, id), &ret_change->options,
                      ret_change->given, &problem);
+    if (slice_is(request->method, "PATCH") && problem.status == 0 && ret_change->given != 0 &&
+        definitions_have(request, id))
+        definitions_warn_of_change(&problem);
     return !request_failed(request, &problem);
 }
 
@@ -198,8 +220,11 @@ void publisher_delete(struct request *request)
     if (if_settled)
         cluster_check_level(request, "if_settled", FEATURE_LEVEL_SETTLED, &problem);
     if (!request_failed(request, &problem))
-        backend->publisher_delete(backend->context, request_wait(request, on_deleted), id,
-                                  if_settled, if_match);
+        backend->publisher_delete(backend->context,
+                                  request_wait(request, definitions_have(request, id)
+                                                            ? definitions_on_deleted
+                                                            : on_deleted),
+                                  id, if_settled, if_match);
 }
 
 void publisher_pause(struct request *request)

@@ -156,6 +156,13 @@ static void on_tried(struct request *request, const struct backend_result *resul
     for (uint32_t i = 0; i < result->messages.count; i++)
         message_write(&json, result, i, MESSAGE_LISTED, request->caller.role);
     json_write_end(&json, ']');
+    json_write_name(&json, "states");
+    json_write_begin(&json, '{');
+    for (int i = 0; result->messages.by_state != NULL && i <= DELIVERY_FILTERED; i++)
+        if (result->messages.by_state[i] > 0)
+            json_member_u64(&json, delivery_state_text((enum delivery_state)i),
+                            result->messages.by_state[i]);
+    json_write_end(&json, '}');
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);
 }

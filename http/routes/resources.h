@@ -38,6 +38,14 @@ void publisher_list(struct request *request);
 void history_list(struct request *request);
 /* failure_resource.c */
 void publisher_errors(struct request *request);
+
+void definitions_list_former(struct request *request);
+/* Returns whether the leader's file defines this publisher or, with 0, the topic in the path. */
+bool definitions_have(struct request *request, uint32_t publisher_id);
+/* These are for a change and a deletion of what it defines. */
+void definitions_warn_of_change(struct problem *problem);
+void definitions_on_deleted(struct request *request, const struct backend_result *result);
+
 /* publish_resource.c */
 void message_publish(struct request *request);
 void message_publish_bulk(struct request *request);

@@ -137,6 +137,8 @@ static void change_or_compare(struct request *request, bool compares)
     struct backend_topic_change change;
     request_body_topic_change(request->body, &request->arena, &problem, &change);
     change.if_match = entity_tag_condition(request, &problem);
+    if (!compares && problem.status == 0 && definitions_have(request, 0))
+        definitions_warn_of_change(&problem);
     if (request_failed(request, &problem))
         return;
     change.name = request->parameter;
@@ -168,6 +170,9 @@ void topic_delete(struct request *request)
     bool force = request_query_flag(request, "force", &problem);
     struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
-        backend->topic_delete(backend->context, request_wait(request, on_deleted),
+        backend->topic_delete(backend->context,
+                              request_wait(request, definitions_have(request, 0)
+                                                        ? definitions_on_deleted
+                                                        : on_deleted),
                               request->parameter, force, if_match);
 }

@@ -82,6 +82,25 @@ static void write_counts(struct json_writer *json, const struct trouble_list *li
     json_write_end(json, ']');
 }
 
+static void write_host(struct json_writer *json, const struct host_trouble *trouble)
+{
+    const struct trouble_entry *first = &trouble->first;
+    json_write_begin(json, '{');
+    write_kind(json, trouble->kind);
+    json_member_string(json, "host", trouble->host);
+    json_member_string(json, "cause", trouble->cause);
+    json_member_u64(json, "publishers", trouble->publishers);
+    json_member_u64(json, "messages", trouble->messages);
+    json_member_u64(json, "publisher", first->publisher_id);
+    json_member_text(json, "topic", first->topic);
+    json_member_time(json, "since", first->since_ms);
+    json_member_string(json, "text", first->text);
+    json_member_text_or_null(json, "detail", first->detail);
+    json_member_string(json, "advice", first->advice);
+    json_member_string(json, "command", first->command);
+    json_write_end(json, '}');
+}
+
 static void on_list(struct request *request, const struct backend_result *result)
 {
     struct trouble_list *list = result->troubles;
@@ -93,6 +112,13 @@ static void on_list(struct request *request, const struct backend_result *result
             write_entry(&json, list, kind, &list->kinds[kind].entries[i]);
     json_write_end(&json, ']');
     write_counts(&json, list);
+    json_write_name(&json, "hosts");
+    json_write_begin(&json, '[');
+    for (unsigned kind = 0; kind < TROUBLE_KIND_COUNT; kind++)
+        for (uint32_t i = 0; i < list->kinds[kind].host_count; i++)
+            write_host(&json, list->kinds[kind].hosts[i]);
+    json_write_end(&json, ']');
+    json_member_u64_or_null(&json, "store_holder", list->holder.publisher_id);
     request_data_send(request, &json, 200);
 }
 

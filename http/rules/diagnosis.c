@@ -34,6 +34,17 @@ static bool last_attempt_failed(const struct publisher_counts *counts)
            counts->last_error.class != ATTEMPT_EXPIRED;
 }
 
+/* A replay's messages wait like retries, but an error from before it says nothing about them. */
+static bool replays_well(const struct publisher_view *view)
+{
+    return view->replay.id != 0 && view->counts.last_error_ms <= view->replay.started_ms;
+}
+
+bool diagnosis_is_replay(const struct publisher_view *view, enum cause cause)
+{
+    return cause == CAUSE_QUEUED && replays_well(view);
+}
+
 static bool link_is_refused(const struct attempt *error)
 {
     return error->status == 413 || error->status == 422;
@@ -82,6 +93,8 @@ static enum cause cause_of_backlog(const struct publisher_view *view,
     bool is_late = counts->oldest_undelivered_ms != 0 &&
                    counts->oldest_undelivered_ms + DIAGNOSIS_LATE_MS <= now_ms;
     enum cause order = cause_of_order(view);
+    if (order == CAUSE_NONE && replays_well(view))
+        return CAUSE_QUEUED;
     /* A link's centre refuses a message for good, or not at all. */
     if (view->publisher.options.type == PUBLISHER_LINK && last_attempt_failed(counts) &&
         !link_is_refused(&counts->last_error))
@@ -352,6 +365,11 @@ static void describe_late(struct diagnosis *diagnosis, const struct publisher_vi
         print(diagnosis->text, "The target has not answered yet.");
         advise(diagnosis, view, "Wait, or look at the target: after seconds_timeout it has failed.",
                "search --state pending --publisher", "");
+    } else if (replays_well(view)) {
+        print(diagnosis->text, "Replay %" PRIu32 " has sent %" PRIu64 " so far.", view->replay.id,
+              view->replay.done);
+        diagnosis->advice = "Nothing needs to be done.";
+        print(diagnosis->command, "postoffice replay watch %" PRIu32, view->replay.id);
     } else {
         print(diagnosis->text, "Messages wait for their turn.");
         advise(diagnosis, view, "If the backlog grows, look at the leader and its load.",
@@ -433,7 +451,7 @@ struct diagnosis diagnose(const struct publisher_view *view,
     struct diagnosis diagnosis = {.cause = cause, .advice = ""};
     describe(&diagnosis, view, activity);
     if (cause == CAUSE_THROTTLED || cause == CAUSE_RATE_LIMIT || cause == CAUSE_SLOW ||
-        cause == CAUSE_ORDERED || cause == CAUSE_QUEUED)
+        cause == CAUSE_ORDERED || (cause == CAUSE_QUEUED && !replays_well(view)))
         diagnosis.done_ms = done_ms(view, activity, now_ms);
     return diagnosis;
 }

@@ -57,6 +57,9 @@ struct diagnosis diagnose(const struct publisher_view *view,
 /* Returns whether the cause makes messages wait. */
 bool diagnosis_holds(const struct diagnosis *diagnosis);
 
+/* Returns whether the messages merely wait for their turn in a replay. */
+bool diagnosis_is_replay(const struct publisher_view *view, enum cause cause);
+
 /* Appends "throttled to about 10 a second". */
 void pace_describe(struct encoder *out, double per_second);
 

@@ -69,13 +69,36 @@ struct trouble_entry {
     const char *command; /* The command for that step; NULL: there is none. */
 };
 
+/* The publishers of one host that have one kind of trouble, for one cause. */
+struct host_trouble {
+    enum trouble_kind kind;
+    const char *host;
+    const char *cause; /* A few words, such as "answers 500". */
+    uint64_t publishers;
+    uint64_t messages; /* They wait or, if that is the kind, are dead or ambiguous. */
+    /* The trouble of the one that has waited longest, without its count. */
+    struct trouble_entry first;
+};
+
+/* The publisher whose undelivered messages take the most room. */
+struct store_holder {
+    uint32_t publisher_id; /* 0: none holds much. */
+    const char *topic;
+    const char *host;
+    uint64_t bytes; /* Estimated from the mean size of its topic's messages. */
+};
+
 struct trouble_list {
     struct arena *arena;
     struct trouble_group {
         uint64_t count;
         uint32_t described;
         struct trouble_entry *entries;
+        /* The hosts with the most publishers first. */
+        const struct host_trouble *hosts[BOUND_TROUBLES];
+        uint32_t host_count;
     } kinds[TROUBLE_KIND_COUNT];
+    struct store_holder holder;
 };
 
 /* The list and its texts live in the arena. */

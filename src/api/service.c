@@ -129,6 +129,7 @@ struct backend service_backend(struct service *service)
         .publisher_pause = service_publisher_pause,
         .publisher_rotate = service_publisher_rotate,
         .publisher_test = service_publisher_test,
+        .former_publishers = service_former_publishers,
         .publisher_errors = service_publisher_errors,
         .message_get = service_message_get,
         .message_list = service_message_list,

@@ -24,6 +24,7 @@
 #include "src/targets/link_target.h"
 #include "src/targets/request/signature.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/publisher_name.h"
 
 #include <stdlib.h>
 
@@ -55,6 +56,9 @@ struct service_edit {
     /* The target that a command in flight takes, and its topic; 0: none. */
     uint32_t claim_topic_id;
     struct slice claim;
+    /* Likewise its name, and that name's scope. */
+    struct slice claim_name;
+    uint32_t claim_scope;
 };
 
 static bool is_of_topic(const struct service_edit *edit)
@@ -284,6 +288,51 @@ static bool is_claimed(const struct service *service, uint32_t topic_id, struct 
     return claimed;
 }
 
+static void claim(struct service_edit *edit, uint32_t topic_id,
+                  const struct publisher_options *options)
+{
+    edit->claim_topic_id = topic_id;
+    edit->claim = arena_copy(&edit->texts, options->target);
+    edit->claim_name = arena_copy(&edit->texts, options->name);
+    edit->claim_scope = publisher_name_scope(topic_id, options);
+}
+
+bool service_name_is_taken(const struct service *service, uint32_t topic_id,
+                           const struct publisher_options *options, uint32_t id)
+{
+    const struct catalog_publisher *owner =
+        catalog_publisher_named(service->parts.catalog, topic_id, options);
+    const struct service_edit *each;
+    bool taken = owner != NULL && owner->publisher.id != id;
+    TAILQ_FOREACH(each, &service->edits, link)
+    taken |= each->claim_scope == publisher_name_scope(topic_id, options) &&
+             slice_equal(each->claim_name, options->name);
+    return options->name.length > 0 && taken;
+}
+
+/* Returns false if it has refused the change, because another publisher has its target or name. */
+static bool is_unique(struct service_edit *edit, const struct publisher *publisher,
+                      const struct publisher_options *options)
+{
+    const struct service *service = edit->service;
+    /* Whether the name is free would tell a customer of the publishers of others. */
+    if (edit->author.limited == ROLE_SUBSCRIBE &&
+        publisher_name_scope(publisher->topic_id, options) == 0 &&
+        !slice_equal(options->name, publisher->options.name))
+        refuse(edit, ERR_FORBIDDEN, NULL,
+               "A token of role subscribe can name only a customer's publisher.");
+    else if (catalog_publisher_same(service->parts.catalog, publisher->topic_id, options,
+                                    edit->id) != NULL ||
+             (!slice_equal(options->target, publisher->options.target) &&
+              is_claimed(service, publisher->topic_id, options->target)))
+        refuse(edit, ERR_EXISTS, "target", NULL);
+    else if (service_name_is_taken(service, publisher->topic_id, options, edit->id))
+        refuse(edit, ERR_EXISTS, "name", NULL);
+    else
+        return true;
+    return false;
+}
+
 /* Applies the request to `options`, which are those of the publisher. Returns false if it has
  * refused the change. */
 static bool merge_options(struct service_edit *edit, const struct publisher *publisher,
@@ -336,14 +385,7 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
         refuse(edit, service_level_code(service), field, detail);
         return false;
     }
-    if (catalog_publisher_same(service->parts.catalog, publisher->topic_id, options, edit->id) !=
-            NULL ||
-        (!slice_equal(options->target, publisher->options.target) &&
-         is_claimed(service, publisher->topic_id, options->target))) {
-        refuse(edit, ERR_EXISTS, "target", NULL);
-        return false;
-    }
-    return true;
+    return is_unique(edit, publisher, options);
 }
 
 static bool same_options(const struct publisher_options *a, const struct publisher_options *b)
@@ -372,8 +414,7 @@ static void start_change(struct service_edit *edit, const struct publisher *publ
         return;
     }
     settle_secret(&publisher->options, &update);
-    edit->claim_topic_id = publisher->topic_id;
-    edit->claim = arena_copy(&edit->texts, update.options.target);
+    claim(edit, publisher->topic_id, &update.options);
     /* Delivery follows each command at once: it must not run between the two. */
     if (change->gives_active && !change->active)
         propose_active(edit);
@@ -521,8 +562,7 @@ void service_publisher_propose(struct service *service, uint64_t ticket,
 {
     struct service_edit *edit = edit_new(service, ticket, EDIT_CREATION, 0, slice_of(NULL, 0));
     edit->started = true;
-    edit->claim_topic_id = create->topic_id;
-    edit->claim = arena_copy(&edit->texts, create->options.target);
+    claim(edit, create->topic_id, &create->options);
     TAILQ_INSERT_TAIL(&service->edits, edit, link);
     command_publisher_create_encode(begin_proposal(edit), clock_wall_ms(), create);
     end_proposal(edit);

@@ -234,6 +234,7 @@ void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
                             const struct message *message);
 
 /* service_publisher_list.c */
+void service_former_publishers(void *context, uint64_t ticket, struct slice name);
 void service_publisher_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct publisher_query *query);
 
@@ -291,6 +292,9 @@ void service_publisher_delete(void *context, uint64_t ticket, uint32_t id, bool 
                               struct slice if_match);
 /* Returns how many new publishers of the topic are in flight. */
 uint32_t service_creations(const struct service *service, uint32_t topic_id);
+/* Returns whether a publisher other than `id` has the name of these options, or is about to. */
+bool service_name_is_taken(const struct service *service, uint32_t topic_id,
+                           const struct publisher_options *options, uint32_t id);
 void service_edits_free(struct service *service);
 
 /* service_message.c */

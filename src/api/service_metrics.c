@@ -57,6 +57,7 @@ static void fill_metrics(struct service *service, struct backend_metrics *ret_me
         .indexed_message_id = service->parts.index == NULL ? 0 : index_upto(service->parts.index),
         .disk_free_bytes = writer->disk_free_bytes,
         .disk_reserve_bytes = watermarks->free_bytes_min,
+        .disk_room_bytes = cluster.no_space ? 0 : watermarks_room(writer, watermarks),
         .store_limit_bytes = watermarks->store_bytes_max,
         .definitions_unapplied = service->parts.definitions->reason[0] != '\0',
         .idempotency_keys_limit = proposer_keys_max(service->parts.proposer),

@@ -188,11 +188,18 @@ static void create(struct service *service, uint64_t ticket,
         return;
     }
     struct command_publisher_create create = {.topic_id = topic->id,
-                                              .from_now = request->from_now,
+                                              .from_now =
+                                                  request->from_now || request->after_id != 0,
                                               .paused = !request->active,
                                               .options = request->options};
     limited_mark_publisher(service->author.limited, service_next_level(service), NULL,
                            &create.options);
+    if (service_next_level(service) >= FEATURE_LEVEL_FORMER)
+        create.after_id = request->after_id;
+    create.options.name = request->name;
+    if (service_next_level(service) < FEATURE_LEVEL_NAMES ||
+        service_name_is_taken(service, topic->id, &create.options, 0))
+        create.options.name = slice_of(NULL, 0);
     service_publisher_propose(service, ticket, &create);
 }
 

@@ -2,6 +2,7 @@
 #include "service_internal.h"
 
 #include "base/clock.h"
+#include "storage/query/query_former.h"
 
 static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
@@ -48,8 +49,25 @@ void service_publisher_list(void *context, uint64_t ticket, enum backend_consist
     read->publishers.reach = arena_copy(&read->kept, query->reach);
     read->publishers.topic = arena_copy(&read->kept, query->topic);
     read->publishers.text = arena_copy(&read->kept, query->text);
+    read->publishers.host = arena_copy(&read->kept, query->host);
+    read->publishers.name = arena_copy(&read->kept, query->name);
     read->publishers.now_ms = read->now_ms;
     if (consistency == BACKEND_LINEARIZABLE)
         fill_limited(service, &read->kept, &read->publishers);
     service_read_submit(read, consistency);
+}
+
+static int run_former(struct service_read *read, struct view *view, struct error *error)
+{
+    return query_former_publishers(view, (uint32_t)read->id, &read->job.arena, &read->result.former,
+                                   error);
+}
+
+void service_former_publishers(void *context, uint64_t ticket, struct slice name)
+{
+    struct service *service = context;
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, name);
+    struct service_read *read = service_read_new(service, ticket, run_former);
+    read->id = topic != NULL ? topic->id : 0;
+    service_read_submit(read, BACKEND_LINEARIZABLE);
 }

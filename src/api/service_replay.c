@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "storage/model/feature_level.h"
+#include "storage/query/query_replay.h"
 
 #include <stdlib.h>
 
@@ -35,6 +36,7 @@ struct replay_work {
     bool has_filter; /* The publisher has one. */
     uint64_t from;   /* The next position to read. */
     uint64_t matched;
+    uint64_t by_state[DELIVERY_FILTERED + 1];
     uint64_t last_id;        /* Of those. */
     uint64_t outside_filter; /* Of those. */
     uint64_t sample[SAMPLE]; /* Ids. */
@@ -153,15 +155,17 @@ static int locate(struct service_read *read, struct view *view, struct error *er
 
 /* ---- Dry runs ---- */
 
-static void count(struct replay_work *work, const struct feed_item *items, uint32_t found)
+static void count(struct replay_work *work, const struct replay_slice *slice)
 {
-    for (uint32_t i = 0; i < found; i++) {
+    const struct feed_item *items = slice->items;
+    for (uint32_t i = 0; i < slice->count; i++) {
         const struct message *message = &items[i].message;
         if (!filter_match(work->filter, message->attributes, message->payload))
             continue;
         if (work->sample_count < SAMPLE)
             work->sample[work->sample_count++] = message->id;
         work->matched++;
+        work->by_state[slice->states[i]]++;
         work->outside_filter += items[i].excluded;
         work->last_id = message->id;
     }
@@ -172,17 +176,15 @@ static int run_slice(struct service_read *read, struct view *view, struct error 
 {
     struct replay_work *work = read->data;
     struct arena scratch = {0};
-    struct feed_item *items;
-    uint32_t found = 0;
-    uint64_t upto = 0;
+    struct replay_slice slice;
     if (work->from > work->job.upto)
         return 0;
-    int rc = query_replay_feed(view, &work->job, work->from, SLICE, BOUND_FEED_BYTES, &scratch,
-                               &items, &found, &upto, error);
+    int rc = query_replay_slice(view, &work->job, work->from, SLICE, BOUND_FEED_BYTES, &scratch,
+                                &slice, error);
     if (rc == 0)
-        count(work, items, found);
+        count(work, &slice);
     arena_close(&scratch);
-    work->from = upto + 1;
+    work->from = slice.upto + 1;
     return rc;
 }
 
@@ -220,6 +222,7 @@ static int fill_sample(struct service_read *read, struct view *view, struct erro
     read->result.messages.all = messages;
     read->result.messages.count = filled;
     read->result.messages.matched = work->matched;
+    read->result.messages.by_state = work->by_state;
     read->result.outside_filter = work->outside_filter;
     read->result.messages.incomplete = work->from <= work->job.upto;
     return rc == 0

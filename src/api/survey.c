@@ -50,8 +50,10 @@ struct trouble_list *survey_end(struct survey *survey, bool live)
 {
     struct backend_status status;
     service_status(survey->service, &status);
+    survey_find_holder(survey);
     survey_add_cluster(survey, &status);
     survey_add_publishers(survey, live, status.leader_id != 0);
+    host_troubles_end(&survey->hosts);
     /* Without a leader no site can report. */
     if (limited_sees_sources(survey->role) && status.leader_id != 0)
         survey_add_sites(survey);
@@ -79,6 +81,7 @@ void service_troubles(void *context, uint64_t ticket, enum backend_consistency c
 {
     struct service_read *read = service_read_new(context, ticket, run);
     read->survey = survey_begin(read, caller);
+    read->survey->hosts.list = read->survey->list;
     read->then = end;
     service_read_submit(read, consistency);
 }

@@ -10,7 +10,7 @@
 
 #include "service_internal.h"
 
-#include "http/rules/troubles.h"
+#include "http/rules/host_troubles.h"
 
 enum { SURVEY_LARGEST = 3 };
 
@@ -20,6 +20,13 @@ struct suspects {
     uint32_t kept;
     struct publisher_cursor *oldest; /* `kept` of them. */
     struct publisher_view *views;    /* Of those. */
+};
+
+/* The deliveries of a topic that are not settled. */
+struct held {
+    uint64_t all;
+    uint64_t most; /* Those of the publisher with the most. */
+    uint32_t publisher_id;
 };
 
 struct survey {
@@ -33,8 +40,10 @@ struct survey {
 
     struct topic_losses *losses; /* By ascending id. */
     uint32_t loss_count;
-    struct encoder recovered; /* The ids of the topics with recovery, as u32. */
-    struct table held;        /* By topic, a uint64_t: its deliveries that are not settled. */
+    struct encoder recovered;   /* The ids of the topics with recovery, as u32. */
+    struct table held;          /* By topic, a struct held. */
+    uint64_t topic_bytes;       /* Of all topics. */
+    struct host_troubles hosts; /* Metrics leave it without a list. */
     struct topic_size {
         uint32_t id;
         uint64_t bytes;
@@ -55,6 +64,11 @@ void survey_add_recoveries(struct survey *survey);
 /* survey_publishers.c */
 int survey_read_publishers(struct survey *survey, struct view *view, struct error *error);
 void survey_add_publishers(struct survey *survey, bool live, bool has_leader);
+/* survey_room.c. The first comes before the others. */
+void survey_find_holder(struct survey *survey);
+void survey_add_no_room(struct survey *survey, const struct backend_member *own,
+                        const char *reason);
+void survey_check_room(struct survey *survey, const struct backend_member *member, bool is_own);
 /* survey_cluster.c */
 void survey_add_cluster(struct survey *survey, const struct backend_status *status);
 /* survey_sites.c */

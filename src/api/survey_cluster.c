@@ -1,4 +1,4 @@
-/* The troubles of the cluster, its members and their disks. A limited caller is only told when
+/* The troubles of the cluster and its members. A limited caller is only told when
  * messages are refused. */
 #include "survey.h"
 
@@ -15,63 +15,6 @@ static void add(struct survey *survey, enum trouble_kind kind, struct trouble_en
     struct trouble_entry *place = troubles_add(survey->list, kind);
     if (place != NULL)
         *place = entry;
-}
-
-/* ---- Disks ---- */
-
-/* Names what fills the member's disk, and what frees it. */
-static void add_disk(struct survey *survey, enum trouble_kind kind,
-                     const struct backend_member *member, const char *text)
-{
-    struct trouble_list *list = survey->list;
-    const char *sizes = troubles_print(list, "The store takes %s of the disk's %s",
-                                       troubles_size(list, member->store_bytes),
-                                       troubles_size(list, member->disk_total_bytes));
-    const char *command = NULL;
-    for (unsigned i = 0; i < SURVEY_LARGEST; i++) {
-        const struct topic *topic =
-            catalog_topic(survey->service->parts.catalog, survey->largest[i].id);
-        if (topic == NULL)
-            continue;
-        const char *name = (const char *)arena_copy(list->arena, topic->options.name).data;
-        sizes = troubles_print(list, "%s%s %s (%s)", sizes,
-                               command == NULL ? "; the largest topics:" : ",", name,
-                               troubles_size(list, survey->largest[i].bytes));
-        if (command == NULL)
-            command =
-                troubles_print(list, "postoffice topic change %s --retention-seconds N", name);
-    }
-    add(survey, kind,
-        (struct trouble_entry){
-            .node_id = kind == TROUBLE_DISK_LOW ? member->id : 0,
-            .text = troubles_print(list, "%s %s.", text, sizes),
-            .advice = command == NULL
-                          ? "Make room, or raise the limit."
-                          : "Make room or raise the limit, shorten the retention of a large topic, "
-                            "or let its backlog be delivered.",
-            .command = command});
-}
-
-/* Free pages in the store's file count as room, so the free bytes alone do not tell when it ends. */
-static void check_disk(struct survey *survey, const struct backend_member *member)
-{
-    struct trouble_list *list = survey->list;
-    const char *free = troubles_size(list, member->disk_free_bytes);
-    if (member->disk_full)
-        add_disk(survey, TROUBLE_DISK_LOW, member,
-                 troubles_print(list,
-                                "Its disk is full: %s are free. Messages are accepted only while "
-                                "a majority has room.",
-                                free));
-    else if (member->disk_total_bytes > 0 &&
-             member->disk_free_bytes / 2 < member->disk_reserve_bytes)
-        add_disk(survey, TROUBLE_DISK_LOW, member,
-                 member->disk_room_bytes == 0
-                     ? troubles_print(list, "Its disk is nearly full: %s are free.", free)
-                     : troubles_print(list,
-                                      "Its disk is nearly full: there is room for about %s of "
-                                      "further messages.",
-                                      troubles_size(list, member->disk_room_bytes)));
 }
 
 /* ---- Members ---- */
@@ -110,7 +53,7 @@ static void add_absent(struct survey *survey, const struct backend_status *statu
     } else {
         entry.text = "It is missing.";
         entry.advice = "Start it, or remove it if it is gone for good.";
-        entry.command = troubles_print(survey->list, "postoffice cluster remove %u", member->id);
+        entry.command = "postoffice cluster members";
     }
     entry.text = troubles_print(survey->list, "%s%s", entry.text, consequence(status, member));
     add(survey, TROUBLE_MEMBER_DOWN, entry);
@@ -154,9 +97,7 @@ static bool add_refusal(struct survey *survey, const struct backend_status *stat
     for (uint32_t i = 0; i < status->member_count; i++) {
         if (status->leader && status->members[i].id == status->node_id &&
             service_publish_check(survey->service, 0, &reason) == ERR_NO_SPACE) {
-            add_disk(survey, TROUBLE_DISK_FULL, &status->members[i],
-                     troubles_print(survey->list, "Messages are refused: %s. Deliveries go on.",
-                                    reason));
+            survey_add_no_room(survey, &status->members[i], reason);
             return true;
         }
     }
@@ -195,12 +136,17 @@ void survey_add_cluster(struct survey *survey, const struct backend_status *stat
          member < status->members + status->member_count; member++) {
         check_member(survey, status, member);
         if (takes_part(member) && !(has_own_disk && member->id == status->node_id))
-            check_disk(survey, member);
+            survey_check_room(survey, member, member->id == status->node_id);
     }
+    bool differs = slice_is(slice_text(status->definitions.state), "differs");
     if (status->definitions.reason[0] != '\0')
         add(survey, TROUBLE_DEFINITIONS,
             (struct trouble_entry){
-                .text = "The file of definitions is not fully applied.",
+                .text = differs
+                            ? "It was changed by hand, and differs from the file of definitions."
+                            : "The file of definitions is not fully applied.",
                 .detail = arena_copy(survey->list->arena, slice_text(status->definitions.reason)),
-                .advice = "Correct the file, or what it conflicts with."});
+                .advice = differs ? "Put the change into the file, or undo it: the next restart or "
+                                    "election takes it back."
+                                  : "Correct the file, or what it conflicts with."});
 }

@@ -41,7 +41,9 @@ static enum trouble_kind kind_of(const struct publisher_view *view,
     if (cause == CAUSE_ABSENT || cause == CAUSE_CIRCUIT_OPEN || cause == CAUSE_BLOCKED ||
         cause == CAUSE_UNDECIDED || cause == CAUSE_FAILING)
         return TROUBLE_STUCK;
-    return diagnosis->done_ms != 0 ? TROUBLE_CATCHING_UP : TROUBLE_LATE;
+    return diagnosis->done_ms != 0 || diagnosis_is_replay(view, diagnosis->cause)
+               ? TROUBLE_CATCHING_UP
+               : TROUBLE_LATE;
 }
 
 /* The store cannot tell a late publisher from one that catches up, or whose receiver is absent. */
@@ -52,13 +54,18 @@ static uint32_t kept_max(enum trouble_kind kind)
 
 static void count_held(struct survey *survey, const struct publisher_view *view)
 {
-    uint64_t *held = table_get(&survey->held, view->publisher.topic_id);
+    struct held *held = table_get(&survey->held, view->publisher.topic_id);
+    uint64_t count = view->counts.backlog + view->counts.dead + view->counts.ambiguous;
     if (held == NULL) {
         held = arena_take(survey->list->arena, sizeof *held);
-        *held = 0;
+        *held = (struct held){0};
         table_set(&survey->held, view->publisher.topic_id, held);
     }
-    *held += view->counts.backlog + view->counts.dead + view->counts.ambiguous;
+    held->all += count;
+    if (count > held->most) {
+        held->most = count;
+        held->publisher_id = view->publisher.id;
+    }
 }
 
 static void sort_in(void *context, const struct publisher_view *view)
@@ -100,20 +107,49 @@ static int read_views(struct survey *survey, struct view *view, struct suspects 
     return rc;
 }
 
-int survey_read_publishers(struct survey *survey, struct view *view, struct error *error)
+/* Counts a publisher for its host, unless the loop will. */
+static void count_unkept(void *context, const struct publisher_view *view)
 {
-    int rc = survey->reach.length == 0 ? query_each_busy(view, 0, sort_in, survey, error) : 0;
+    struct survey *survey = context;
+    const struct diagnosis diagnosis =
+        examine(view, &(struct publisher_activity){.known = false}, survey->now_ms);
+    enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
+    const struct suspects *suspects = &survey->suspects[kind];
+    for (uint32_t i = 0; i < suspects->kept; i++)
+        if (suspects->oldest[i].id == view->publisher.id)
+            return;
+    host_troubles_count(&survey->hosts, kind, view, &diagnosis);
+}
+
+static int each_busy(struct survey *survey, struct view *view, publisher_visit *visit,
+                     struct error *error)
+{
+    int rc = survey->reach.length == 0 ? query_each_busy(view, 0, visit, survey, error) : 0;
     for (uint32_t i = 0; rc == 0 && i < survey->reach_count; i++)
-        rc = query_each_busy(view, survey->reach_ids[i], sort_in, survey, error);
-    for (unsigned kind = 0; rc == 0 && kind <= no_trouble; kind++)
-        rc = read_views(survey, view, &survey->suspects[kind], error);
+        rc = query_each_busy(view, survey->reach_ids[i], visit, survey, error);
     return rc;
 }
 
-static void add(struct trouble_list *list, enum trouble_kind kind,
-                const struct publisher_view *view, const struct diagnosis *diagnosis)
+int survey_read_publishers(struct survey *survey, struct view *view, struct error *error)
 {
+    bool has_unkept = false;
+    int rc = each_busy(survey, view, sort_in, error);
+    for (unsigned kind = 0; rc == 0 && kind <= no_trouble; kind++) {
+        struct suspects *suspects = &survey->suspects[kind];
+        has_unkept |= kind != no_trouble && suspects->count > suspects->kept;
+        rc = read_views(survey, view, suspects, error);
+    }
+    return rc == 0 && has_unkept && survey->hosts.list != NULL
+               ? each_busy(survey, view, count_unkept, error)
+               : rc;
+}
+
+static void add(struct survey *survey, enum trouble_kind kind, const struct publisher_view *view,
+                const struct diagnosis *diagnosis)
+{
+    struct trouble_list *list = survey->list;
     struct trouble_entry *entry = kind != no_trouble ? troubles_add(list, kind) : NULL;
+    host_troubles_count(&survey->hosts, kind, view, diagnosis);
     if (entry == NULL)
         return;
     bool waits = diagnosis_holds(diagnosis) && view->counts.backlog > 0;
@@ -135,7 +171,7 @@ static void add_given_up(struct survey *survey, struct publisher_view idle)
     idle.counts.backlog = 0;
     const struct diagnosis diagnosis =
         examine(&idle, &(struct publisher_activity){.known = false}, survey->now_ms);
-    add(survey->list, kind_of(&idle, &diagnosis, survey->now_ms), &idle, &diagnosis);
+    add(survey, kind_of(&idle, &diagnosis, survey->now_ms), &idle, &diagnosis);
 }
 
 /* Adds the publisher's trouble, and returns its kind. */
@@ -150,7 +186,7 @@ static enum trouble_kind judge(struct survey *survey, const struct publisher_vie
     if (diagnosis.cause == CAUSE_QUEUED && !has_leader)
         return no_trouble;
     enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
-    add(survey->list, kind, view, &diagnosis);
+    add(survey, kind, view, &diagnosis);
     if (kind == TROUBLE_CATCHING_UP)
         add_given_up(survey, *view);
     return kind;

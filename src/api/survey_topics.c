@@ -72,14 +72,16 @@ static int explain(struct trouble_list *list, struct view *view, const struct to
     } else if (deadest.counts.dead > 0) {
         why = troubles_print(list, "publisher %u holds dead letters: %" PRIu64,
                              deadest.publisher.id, deadest.counts.dead);
-        entry->advice = "Send them again or discard them, or let them expire.";
-        entry->command = troubles_print(
-            list, "postoffice publisher change %u --dead-letter-seconds N", deadest.publisher.id);
+        entry->advice =
+            "Send them again or discard them, or let them expire (dead_letter_seconds).";
+        entry->command = troubles_print(list, "postoffice search --state dead --publisher %u",
+                                        deadest.publisher.id);
     } else if (topic->options.when_full == WHEN_FULL_REFUSE) {
         why = "settled messages stay until their retention is over";
-        entry->advice = "Let it remove them early, or raise max_backlog_bytes.";
-        entry->command = troubles_print(
-            list, "postoffice topic change %s --when-full forget_settled", name_of(entry));
+        entry->advice =
+            "Raise max_backlog_bytes, or let it remove them early (when_full forget_settled).";
+        entry->command = troubles_print(list, "postoffice topic change %s --max-backlog-bytes N",
+                                        name_of(entry));
     } else {
         why = "its messages are scheduled or ambiguous, or are being removed";
         entry->advice = "Look at them, or raise max_backlog_bytes.";
@@ -95,9 +97,9 @@ static int explain(struct trouble_list *list, struct view *view, const struct to
  * Returns whether most of its messages are settled. */
 static bool makes_room(const struct survey *survey, const struct topic *topic)
 {
-    const uint64_t *held = table_get(&survey->held, topic->id);
+    const struct held *held = table_get(&survey->held, topic->id);
     return topic->options.when_full != WHEN_FULL_REFUSE && topic->publishers > 0 &&
-           topic->scheduled + (held != NULL ? *held : 0) < (topic->messages - topic->gone) / 2;
+           topic->scheduled + (held != NULL ? held->all : 0) < (topic->messages - topic->gone) / 2;
 }
 
 static int check_limit(struct survey *survey, struct view *view, const struct topic *topic,
@@ -188,6 +190,17 @@ static void rank_size(struct survey *survey, const struct topic *topic)
     }
 }
 
+static void rank_holder(struct survey *survey, const struct topic *topic)
+{
+    const struct held *held = table_get(&survey->held, topic->id);
+    uint64_t stored = topic->messages - topic->gone + topic->scheduled;
+    uint64_t bytes = held != NULL && stored > 0 ? topic->bytes / stored * held->most : 0;
+    survey->topic_bytes += topic->bytes;
+    if (held != NULL && bytes > survey->list->holder.bytes)
+        survey->list->holder =
+            (struct store_holder){.publisher_id = held->publisher_id, .bytes = bytes};
+}
+
 static int check(struct survey *survey, struct view *view, const struct topic *topic,
                  struct error *error)
 {
@@ -199,6 +212,7 @@ static int check(struct survey *survey, struct view *view, const struct topic *t
         encoder_u32(&survey->recovered, topic->id);
     check_waiting(survey, topic);
     rank_size(survey, topic);
+    rank_holder(survey, topic);
     return check_limit(survey, view, topic, losses != NULL ? losses->refused_ms : 0, error);
 }
 

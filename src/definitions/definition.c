@@ -13,6 +13,7 @@
 #include "src/targets/publisher_rule.h"
 #include "storage/apply/restore.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/publisher_name.h"
 #include "storage/model/target_mask.h"
 #include "storage/model/target_place.h"
 
@@ -236,6 +237,18 @@ char *definition_key_publisher(const json_t *shown)
     return publisher_key(text_of(shown, "topic"), text_of(shown, "type"), text_of(shown, "target"));
 }
 
+/* The scopes are those of storage/model/publisher_name.h. */
+char *definition_key_name(const json_t *shown)
+{
+    char *key;
+    bool is_customers = json_is_true(json_object_get(shown, "customer"));
+    if (text_of(shown, "name")[0] == '\0' ||
+        asprintf(&key, "%s/%s", is_customers ? text_of(shown, "topic") : "",
+                 text_of(shown, "name")) < 0)
+        return NULL;
+    return key;
+}
+
 static json_t *read_back(struct encoder *text)
 {
     json_t *value = json_tree_read(encoder_slice(text), false, NULL);
@@ -316,6 +329,10 @@ static int check_publisher(const char *text, const char *where, struct definitio
     struct problem problem = {0};
     struct backend_publisher_create create;
     request_body_publisher(slice_text(text), &arena, &problem, &create);
+    const json_t *name = json_object_get(ret->body, "name");
+    create.options.name = create.name;
+    if (name != NULL && !is_blank(name) && create.name.length == 0)
+        problem_field(&problem, "name", "is invalid: a name has " PUBLISHER_NAME_RULE);
     if (ret->missing == NULL)
         publisher_options_tell_gap(&create.options, &problem);
     int rc = problem.status == 0 ? 0 : set_error(&problem, where, error);
@@ -323,6 +340,7 @@ static int check_publisher(const char *text, const char *where, struct definitio
         note_refusal(&create.options, where, ret);
         ret->state = state_of_publisher(&create);
         ret->key = definition_key_publisher(ret->state);
+        ret->name_key = definition_key_name(ret->state);
         bool given = !is_blank(json_object_get(ret->body, "basic_auth")) &&
                      json_object_get(ret->body, "basic_auth") != NULL;
         if (create.options.basic_auth.length > 0 && !given)
@@ -367,6 +385,7 @@ void definition_close(struct definition *definition)
 {
     free(definition->key);
     free(definition->earlier_key);
+    free(definition->name_key);
     json_decref(definition->files);
     free(definition->refusal);
     free(definition->missing);

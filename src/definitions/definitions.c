@@ -51,11 +51,15 @@ static int read_list(const json_t *root, const char *name, read_entry *read, jso
         rc = read(json_array_get(list, i), where, definition, error);
         add_files(files, definition);
         const json_t *earlier = rc == 0 ? json_object_get(known, definition->key) : NULL;
+        if (rc == 0 && earlier == NULL)
+            earlier = json_object_get(known, definition->name_key);
         if (earlier != NULL)
             rc = error_set(error, ERR_INVALID, "%s is the same as %s[%lld]", where, name,
                            (long long)json_integer_value(earlier));
         if (rc == 0)
             json_object_set_new(known, definition->key, json_integer((json_int_t)i));
+        if (rc == 0 && definition->name_key != NULL)
+            json_object_set_new(known, definition->name_key, json_integer((json_int_t)i));
     }
     json_decref(known);
     return rc;

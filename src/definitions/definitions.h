@@ -26,7 +26,11 @@ struct definition {
     char *earlier_key; /* The key of "moved_from", or NULL. */
     /* The files that it refers to, as {"field", "path", "mark", "changed_ms"}, or NULL. */
     json_t *files;
-    char *refusal; /* Why every node would refuse it, or NULL. */
+    char *refusal;  /* Why every node would refuse it, or NULL. */
+    char *name_key; /* Identifies a publisher before `key` does; NULL: it has no name. */
+    /* match.h sets these for a publisher. They are borrowed from the API's lists, or NULL. */
+    const json_t *shown;   /* The publisher that it means. */
+    const json_t *follows; /* Or one whose deliveries it must not repeat. */
 };
 
 struct definitions {
@@ -57,6 +61,7 @@ void definition_close(struct definition *definition);
 /* Return the key of a row from the API's list. The caller frees it. */
 char *definition_key_topic(const json_t *shown);
 char *definition_key_publisher(const json_t *shown);
+char *definition_key_name(const json_t *shown); /* NULL: the publisher has no name. */
 
 /* Returns whether Postoffice itself manages the topic, so that files ignore it. */
 bool definition_is_internal(const json_t *topic);

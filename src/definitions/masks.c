@@ -71,11 +71,9 @@ static bool resolve_headers(struct definition *wanted, const json_t *shown)
     return true;
 }
 
-static int resolve_publisher(struct definition *wanted, const json_t *index, struct error *error)
+static int resolve_publisher(struct definition *wanted, struct error *error)
 {
-    const json_t *shown = json_object_get(index, wanted->key);
-    if (shown == NULL)
-        shown = json_object_get(index, wanted->earlier_key);
+    const json_t *shown = wanted->shown;
     if (!lacks_url(wanted, shown, "target") && resolve_headers(wanted, shown))
         return 0;
     return error_set(error, ERR_INVALID, "the publisher %s -> %s lacks a credential: %s",
@@ -99,8 +97,7 @@ static int check_secret_targets(const struct definitions *wanted, const json_t *
     return 0;
 }
 
-int masks_resolve(struct definitions *wanted, const json_t *topics, const json_t *publishers,
-                  struct error *error)
+int masks_resolve(struct definitions *wanted, const json_t *topics, struct error *error)
 {
     json_t *index = index_of(topics, definition_key_topic);
     int rc = check_secret_targets(wanted, topics, error);
@@ -116,9 +113,7 @@ int masks_resolve(struct definitions *wanted, const json_t *topics, const json_t
                            reason_of(topic));
     }
     json_decref(index);
-    index = index_of(publishers, definition_key_publisher);
     for (size_t i = 0; i < wanted->publisher_count && rc == 0; i++)
-        rc = resolve_publisher(&wanted->publishers[i], index, error);
-    json_decref(index);
+        rc = resolve_publisher(&wanted->publishers[i], error);
     return rc;
 }

@@ -8,10 +8,9 @@
 
 #include "definitions.h"
 
-/* Call this before planning, with the lists of the API. Where the node shows the values of headers,
+/* Call this after matching and before planning. Where the node shows the values of headers,
  * as up to 0.2.0, the definitions get those instead of masks. Errors: ERR_INVALID if a mask stands
  * for nothing that is stored, ERR_VERSION if the node cannot mask a secret target. */
-int masks_resolve(struct definitions *wanted, const json_t *topics, const json_t *publishers,
-                  struct error *error);
+int masks_resolve(struct definitions *wanted, const json_t *topics, struct error *error);
 
 #endif

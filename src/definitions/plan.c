@@ -300,6 +300,7 @@ static void plan_topic(struct planner *planner, const struct definition *wanted,
 {
     if (shown != NULL) {
         change_topic(planner, wanted, shown);
+        json_array_append(planner->plan->topic_ids, json_object_get(shown, "id"));
         return;
     }
     struct change *change = add(planner, CHANGE_CREATE);
@@ -332,9 +333,42 @@ static int prune_topic(struct planner *planner, const json_t *shown)
 
 /* ---- Publishers ---- */
 
-static int plan_publisher(struct planner *planner, const struct definition *wanted,
-                          const json_t *shown, long long messages)
+/* `messages` is the count of its topic, or NULL if there is no such topic. */
+static void create_publisher(struct planner *planner, const struct definition *wanted,
+                             const json_t *messages)
 {
+    const char *topic = text_of(wanted->state, "topic");
+    struct encoder subject = {0};
+    struct change *change = add(planner, CHANGE_CREATE);
+    json_object_set_new(planner->topics_with_new, topic, json_true());
+    change->method = "POST";
+    change->path = strdup("/api/publishers");
+    change->body = json_copy(wanted->body);
+    change->lacks_topic = messages == NULL;
+    encoder_print(&subject, "publisher %s -> %s", topic, text_of(wanted->state, "target"));
+    /* The API also accepts "true". */
+    bool from_now = strcmp(text_of(wanted->body, "from_now"), "true") == 0 ||
+                    json_is_true(json_object_get(wanted->body, "from_now"));
+    if (!from_now && wanted->follows != NULL) {
+        json_object_set(change->body, "after_publisher", json_object_get(wanted->follows, "id"));
+        encoder_print(&subject,
+                      json_is_true(json_object_get(wanted->follows, "deleted"))
+                          ? ", which gets the messages since publisher %lld was deleted"
+                          : ", which gets only new messages, because publisher %lld had its place",
+                      number_of(wanted->follows, "id"));
+    } else if (!from_now && json_integer_value(messages) > 0) {
+        change->gets_stored = true;
+        encoder_print(&subject, ", which also gets the %lld messages that the topic has",
+                      (long long)json_integer_value(messages));
+    }
+    change->subject = strdup(encoder_text(&subject));
+    encoder_close(&subject);
+}
+
+static int plan_publisher(struct planner *planner, const struct definition *wanted,
+                          const json_t *messages)
+{
+    const json_t *shown = wanted->shown;
     const char *topic = text_of(wanted->state, "topic");
     const char *target = text_of(wanted->state, "target");
     /* An existing publisher keeps the credential that it has. */
@@ -350,24 +384,10 @@ static int plan_publisher(struct planner *planner, const struct definition *want
         add_options(planner, wanted, shown, definition_publisher_fields,
                     print("publisher %lld: %s -> %s", id, topic, target),
                     print("/api/publishers/%lld", id));
-        return 0;
+        json_array_append_new(planner->plan->publisher_ids, json_integer(id));
+    } else if (!is_held(planner, wanted->body, NULL, "active")) {
+        create_publisher(planner, wanted, messages);
     }
-    if (is_held(planner, wanted->body, NULL, "active"))
-        return 0;
-    json_object_set_new(planner->topics_with_new, topic, json_true());
-    struct change *change = add(planner, CHANGE_CREATE);
-    /* The API also accepts "true". */
-    const char *from_now = text_of(wanted->body, "from_now");
-    bool old = messages > 0 && strcmp(from_now, "true") != 0 &&
-               !json_is_true(json_object_get(wanted->body, "from_now"));
-    change->subject =
-        old ? print("publisher %s -> %s, which also gets the %lld messages that the topic has",
-                    topic, target, messages)
-            : print("publisher %s -> %s", topic, target);
-    change->method = "POST";
-    change->gets_stored = old;
-    change->path = strdup("/api/publishers");
-    change->body = json_incref(wanted->body);
     return 0;
 }
 
@@ -423,71 +443,7 @@ static int prune_publisher(struct planner *planner, const json_t *shown)
     return rc;
 }
 
-/* ---- Matching definitions with the cluster ---- */
-
-/* Returns an index from each Pub/Sub publisher's key without the project to its full keys. A file
- * may name a Pub/Sub topic alone, and the node then adds the project. */
-static json_t *index_short_names(json_t *publishers)
-{
-    json_t *index = json_object();
-    const char *key;
-    json_t *shown;
-    json_object_foreach(publishers, key, shown)
-    {
-        const char *slash = strrchr(text_of(shown, "target"), '/');
-        if (slash == NULL || strcmp(text_of(shown, "type"), "pubsub") != 0)
-            continue;
-        json_t *named = json_copy(shown);
-        json_object_set_new(named, "target", json_string(slash + 1));
-        char *short_key = definition_key_publisher(named);
-        json_t *keys = json_object_get(index, short_key);
-        if (keys == NULL) {
-            keys = json_array();
-            json_object_set_new(index, short_key, keys);
-        }
-        json_array_append_new(keys, json_string(key));
-        free(short_key);
-        json_decref(named);
-    }
-    return index;
-}
-
-/* Returns the first match that no other definition has claimed. */
-static json_t *find_by_short_name(const struct definition *wanted, json_t *publishers,
-                                  const json_t *short_names)
-{
-    size_t i;
-    json_t *key;
-    json_array_foreach(json_object_get(short_names, wanted->key), i, key)
-    {
-        json_t *shown = json_object_get(publishers, json_string_value(key));
-        if (shown != NULL)
-            return shown;
-    }
-    return NULL;
-}
-
-/* Removes the publisher that matches the definition from the index and returns it. Returns NULL if
- * the definition is new. */
-static json_t *take_publisher(const struct definition *wanted, json_t *publishers,
-                              const json_t *short_names)
-{
-    json_t *shown = json_object_get(publishers, wanted->key);
-    if (shown == NULL)
-        shown = find_by_short_name(wanted, publishers, short_names);
-    bool moves = shown == NULL && wanted->earlier_key != NULL;
-    if (moves)
-        shown = json_object_get(publishers, wanted->earlier_key);
-    if (shown == NULL)
-        return NULL;
-    json_incref(shown);
-    if (!moves && strcmp(text_of(shown, "type"), "pubsub") == 0)
-        json_object_set(wanted->state, "target", json_object_get(shown, "target"));
-    char *key = definition_key_publisher(shown);
-    json_object_del(publishers, key);
-    free(key);
-    return shown;
-}
+/* ---- The whole file ---- */
 
 /* Indexes the rows of an API list by key. */
 static json_t *index_of(const json_t *list, char *(*key_of)(const json_t *shown))
@@ -513,23 +469,23 @@ static int plan_wanted(struct planner *planner, const struct definitions *wanted
     const char *key;
     json_t *shown;
     json_object_foreach(topics, key, shown)
-        json_object_set(messages, key, json_object_get(shown, "messages"));
+        json_object_set_new(messages, key, json_integer(number_of(shown, "messages")));
     for (size_t i = 0; i < wanted->topic_count; i++) {
         const struct definition *topic = &wanted->topics[i];
         plan_topic(planner, topic, json_object_get(topics, topic->key));
-        json_object_del(topics, topic->key);
+        if (json_object_del(topics, topic->key) != 0)
+            json_object_set_new(messages, topic->key, json_integer(0));
     }
     planner->step++;
-    json_t *short_names = index_short_names(publishers);
     int rc = 0;
     for (size_t i = 0; i < wanted->publisher_count && rc == 0; i++) {
         const struct definition *publisher = &wanted->publishers[i];
-        json_t *shown_publisher = take_publisher(publisher, publishers, short_names);
-        rc = plan_publisher(planner, publisher, shown_publisher,
-                            number_of(messages, text_of(publisher->state, "topic")));
-        json_decref(shown_publisher);
+        rc = plan_publisher(planner, publisher,
+                            json_object_get(messages, text_of(publisher->state, "topic")));
+        char *own = publisher->shown != NULL ? definition_key_publisher(publisher->shown) : NULL;
+        json_object_del(publishers, own);
+        free(own);
     }
-    json_decref(short_names);
     json_decref(messages);
     return rc;
 }
@@ -577,6 +533,8 @@ int plan_make(const struct definitions *wanted, const json_t *topics, const json
     json_t *topics_left = index_of(topics, definition_key_topic);
     json_t *publishers_left = index_of(publishers, definition_key_publisher);
     *ret = (struct plan){.unlisted = json_object(),
+                         .topic_ids = json_array(),
+                         .publisher_ids = json_array(),
                          .release = options.automatic ? find_hold(topics, publishers) : NULL};
     int rc = plan_wanted(&planner, wanted, topics_left, publishers_left);
     if (rc == 0 && options.prune)
@@ -603,6 +561,8 @@ void plan_close(struct plan *plan)
         json_decref(change->body);
     }
     json_decref(plan->unlisted);
+    json_decref(plan->topic_ids);
+    json_decref(plan->publisher_ids);
     free(plan->changes);
     *plan = (struct plan){0};
 }

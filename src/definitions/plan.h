@@ -19,6 +19,7 @@ struct plan_options {
     /* The leader applies the file by itself. The plan then respects the hold of a restored cluster
      * (storage/apply/restore.h), and sends credentials from files again. */
     bool automatic;
+    bool only_compares;  /* The run changes nothing, but has the node compare masked values. */
     uint64_t applied_ms; /* When the last applied file was read; 0: unknown. */
 };
 
@@ -37,6 +38,7 @@ struct change {
     json_t *body; /* May hold credentials; NULL: none. */
     /* The new publisher also gets its topic's stored messages. */
     bool gets_stored;
+    bool lacks_topic; /* Its topic is neither in the file nor in the cluster. */
     /* The change only resends secrets, which may equal the stored ones. */
     bool resends_only;
     /* It sends secrets that only the node can compare with the stored ones. */
@@ -53,9 +55,13 @@ struct plan {
     /* The publishers that the file lacks and that stay. Each subject maps to whether its topic gets
      * a new publisher, which may be meant to replace it. */
     json_t *unlisted;
+    /* The ids of the existing topics and publishers that the file defines. */
+    json_t *topic_ids;
+    json_t *publisher_ids;
 };
 
-/* `topics` and `publishers` are the rows of the API's lists. Errors: ERR_INVALID (a credential is
+/* `topics` and `publishers` are the rows of the API's lists, with which `wanted` is matched (match.h).
+ * Errors: ERR_INVALID (a credential is
  * missing), ERR_CONFLICT (messages would be lost). */
 int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
               struct plan_options options, struct plan *ret, struct error *error);

@@ -8,7 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RETRY_MS = 5000, RELEASED_MS = 500 };
+enum { RETRY_MS = 5000, GATHER_MS = 500 };
+
+static const char caller[] = "definitions";
 
 static void on_timer(uv_timer_t *timer);
 
@@ -100,14 +102,15 @@ static void on_read(uv_work_t *work, int status)
     struct reconciler *reconciler = work->data;
     (void)status;
     reconciler->working = false;
-    if (reconciler->leads)
+    if (reconciler->leads && !reconciler->checks)
         watch_named_files(reconciler);
     if (reconciler->error.code != 0)
         report_error(reconciler);
     else if (reconciler->leads)
         reconciler->run = definitions_run_new(
-            &reconciler->read,
-            (struct plan_options){.automatic = true, .applied_ms = reconciler->applied_ms});
+            &reconciler->read, (struct plan_options){.automatic = true,
+                                                     .only_compares = reconciler->checks,
+                                                     .applied_ms = reconciler->applied_ms});
     definitions_close(&reconciler->read);
     schedule(reconciler);
 }
@@ -175,17 +178,53 @@ static void log_plan(const struct plan *plan)
     }
 }
 
+/* Appends "publisher 3: orders -> URL differs in target, filter". */
+static void describe_difference(struct encoder *out, const struct change *change)
+{
+    const char *name, *before = " differs in ";
+    json_t *value;
+    encoder_print(out, "%s%s", change->kind == CHANGE_CREATE ? "missing: " : "", change->subject);
+    json_object_foreach(change->to, name, value)
+    {
+        encoder_print(out, "%s%s", before, name);
+        before = ", ";
+    }
+}
+
+/* Reports the result of a check. The reason of a failure stays while anything differs. */
+static void report_differences(struct reconciler *reconciler, const struct plan *plan)
+{
+    size_t count = plan->count - plan->resends_only;
+    const struct change *first = plan->changes;
+    struct encoder reason = {0};
+    if (slice_is(slice_text(reconciler->status.state), "failed"))
+        return;
+    while (first->resends_only)
+        first++;
+    describe_difference(&reason, first);
+    if (count > 1)
+        encoder_print(&reason, " (and %zu other differences)", count - 1);
+    set_status(reconciler, "differs", encoder_text(&reason));
+    encoder_close(&reason);
+}
+
 static void on_done(struct reconciler *reconciler)
 {
     const json_t *refusals = definitions_run_refusals(reconciler->run);
     const struct plan *plan = definitions_run_plan(reconciler->run);
-    reconciler->held = plan->held > 0;
+    /* The end of a hold must still apply what it has held back. */
+    reconciler->held = plan->held > 0 || (reconciler->checks && reconciler->held);
     if (json_array_size(refusals) > 0) {
         report_refusals(reconciler, refusals);
         return;
     }
-    reconciler->applied_ms = reconciler->read_ms;
-    if (reconciler->held) {
+    if (reconciler->checks && plan->count > plan->resends_only) {
+        report_differences(reconciler, plan);
+        return;
+    }
+    if (!reconciler->checks)
+        reconciler->applied_ms = reconciler->read_ms;
+    if (plan->held > 0) {
         report_hold(reconciler, plan);
         return;
     }
@@ -211,6 +250,29 @@ static void take_list(uv_work_t *work)
     json_decref(answer);
 }
 
+/* Only the presence of an entry counts. */
+static void note_defined(struct table *table, const json_t *id)
+{
+    table_set(table, (uint32_t)json_integer_value(id), table);
+}
+
+static void replace_defined(struct table *table, const json_t *ids)
+{
+    table_close(table);
+    for (size_t i = 0; i < json_array_size(ids); i++)
+        note_defined(table, json_array_get(ids, i));
+}
+
+static void take_plan(struct reconciler *reconciler, const struct plan *plan)
+{
+    if (plan->topic_ids == NULL || !reconciler->leads) /* It is empty until the last page. */
+        return;
+    replace_defined(&reconciler->status.topics, plan->topic_ids);
+    replace_defined(&reconciler->status.publishers, plan->publisher_ids);
+    if (!reconciler->checks)
+        log_plan(plan);
+}
+
 static void on_taken(uv_work_t *work, int status)
 {
     struct reconciler *reconciler = work->data;
@@ -219,8 +281,8 @@ static void on_taken(uv_work_t *work, int status)
     reconciler->failed = reconciler->error.code != 0;
     if (reconciler->failed)
         report_error(reconciler);
-    else /* The plan is empty until the last page. */
-        log_plan(definitions_run_plan(reconciler->run));
+    else
+        take_plan(reconciler, definitions_run_plan(reconciler->run));
     schedule(reconciler);
 }
 
@@ -237,6 +299,23 @@ static void take_refusal(struct reconciler *reconciler, const struct change *cha
     json_decref(problem);
 }
 
+static void take_success(struct reconciler *reconciler, const struct change *change,
+                         struct slice body)
+{
+    json_t *answer = json_tree_read(body, false, NULL);
+    const json_t *data = json_object_get(answer, "data");
+    struct backend_definitions *status = &reconciler->status;
+    reconciler->changes += !change->resends_only;
+    if (reconciler->checks)
+        definitions_run_take_comparison(reconciler->run, change, json_object_get(data, "changes"));
+    else if (reconciler->leads && change->kind == CHANGE_CREATE)
+        note_defined(json_object_get(data, "target") != NULL ? &status->publishers
+                                                             : &status->topics,
+                     json_object_get(data, "id"));
+    definitions_run_take(reconciler->run, NULL, NULL);
+    json_decref(answer);
+}
+
 static void on_answer(void *context, int status, struct slice body)
 {
     struct pending pending = *(struct pending *)context;
@@ -245,9 +324,10 @@ static void on_answer(void *context, int status, struct slice body)
     reconciler->in_flight--;
     if (status == 429 || status >= 500) {
         reconciler->failed = true;
-        reconciler->restart = true;
+        reconciler->restart |= !reconciler->checks;
+        reconciler->needs_check = true;
         reconciler->wait_ms = RETRY_MS;
-    } else if (status >= 300) {
+    } else if (!definitions_run_accepts(reconciler->run, status)) {
         take_refusal(reconciler, pending.change, status, body);
     } else if (pending.change == NULL) {
         reconciler->list.length = 0;
@@ -256,15 +336,14 @@ static void on_answer(void *context, int status, struct slice body)
             uv_queue_work(reconciler->timer.loop, &reconciler->work, take_list, on_taken) == 0;
         return;
     } else {
-        reconciler->changes += !pending.change->resends_only;
-        definitions_run_take(reconciler->run, NULL, NULL);
+        take_success(reconciler, pending.change, body);
     }
     schedule(reconciler);
 }
 
 static void send_request(struct reconciler *reconciler, const struct definitions_request *next)
 {
-    const struct own_request request = {.caller = "definitions",
+    const struct own_request request = {.caller = caller,
                                         .method = next->method,
                                         .target = next->path,
                                         .body = next->body != NULL ? slice_text(next->body)
@@ -305,12 +384,16 @@ static void on_timer(uv_timer_t *timer)
     }
     if (reconciler->in_flight > 0)
         return;
+    bool has_run = reconciler->run != NULL;
     end_run(reconciler);
     reconciler->restart |= reconciler->released && reconciler->held;
     reconciler->released = false;
-    if (!reconciler->restart)
+    if (!reconciler->restart && reconciler->needs_check && has_run)
+        uv_timer_start(timer, on_timer, GATHER_MS, 0);
+    if (!reconciler->restart && (!reconciler->needs_check || has_run))
         return;
-    reconciler->restart = false;
+    reconciler->checks = !reconciler->restart;
+    reconciler->restart = reconciler->needs_check = false;
     reconciler->working = uv_queue_work(timer->loop, &reconciler->work, read_file, on_read) == 0;
 }
 
@@ -334,6 +417,8 @@ void reconciler_begin(struct reconciler *reconciler)
 void reconciler_stop(struct reconciler *reconciler)
 {
     reconciler->leads = false;
+    table_close(&reconciler->status.topics);
+    table_close(&reconciler->status.publishers);
     reconciler->status = (struct backend_definitions){0};
     reconciler->applied_ms = 0;
     if (reconciler->timer.data != NULL)
@@ -348,20 +433,50 @@ void reconciler_reload(void *context)
         uv_timer_start(&reconciler->timer, on_timer, 0, 0);
 }
 
-void reconciler_hold_may_have_ended(struct reconciler *reconciler)
+/* Returns whether the command may have made a difference to the file, or ended one. A run in
+ * progress may have read the lists before it. */
+static bool may_matter(const struct reconciler *reconciler, const struct applied *applied,
+                       bool runs)
 {
-    /* A run in progress may have read the lists before the hold ended. */
-    bool may_hold = reconciler->held || reconciler->working || reconciler->run != NULL;
-    if (!reconciler->leads || !may_hold)
+    const struct backend_definitions *status = &reconciler->status;
+    bool any = runs || status->reason[0] != '\0';
+    switch (applied->type) {
+    case COMMAND_TOPIC_CREATE:
+    case COMMAND_PUBLISHER_CREATE:
+        return status->reason[0] != '\0' || (runs && reconciler->checks);
+    case COMMAND_TOPIC_DELETE: /* It may take publishers of the file with it. */
+        return true;
+    case COMMAND_TOPIC_UPDATE:
+        return any || table_get(&status->topics, (uint32_t)applied->result->id) != NULL;
+    case COMMAND_PUBLISHER_UPDATE:
+    case COMMAND_PUBLISHER_DELETE:
+        return any || table_get(&status->publishers, (uint32_t)applied->result->id) != NULL;
+    default:
+        return false;
+    }
+}
+
+void reconciler_applied(struct reconciler *reconciler, const struct applied *applied)
+{
+    if (!reconciler->leads || applied->result->code != 0)
         return;
-    reconciler->released = true;
-    if (reconciler->run == NULL && !reconciler->working)
-        uv_timer_start(&reconciler->timer, on_timer, RELEASED_MS, 0);
+    bool runs = reconciler->working || reconciler->run != NULL;
+    reconciler->released |=
+        (reconciler->held || runs) &&
+        (applied->type == COMMAND_PUBLISHER_PAUSE || applied->type == COMMAND_PUBLISHER_DELETE ||
+         applied->type == COMMAND_TOPIC_DELETE);
+    reconciler->needs_check |=
+        may_matter(reconciler, applied, runs) && !(runs && slice_is(applied->who, caller));
+    if ((reconciler->released || reconciler->needs_check) && !runs &&
+        !uv_is_active((uv_handle_t *)&reconciler->timer))
+        uv_timer_start(&reconciler->timer, on_timer, GATHER_MS, 0);
 }
 
 void reconciler_close(struct reconciler *reconciler)
 {
     reconciler->leads = false;
+    table_close(&reconciler->status.topics);
+    table_close(&reconciler->status.publishers);
     if (!reconciler->working)
         end_run(reconciler);
     if (reconciler->timer.data == NULL)

@@ -3,13 +3,17 @@
  *
  * Topics and publishers that are not in the file stay. A change that gets 429 or 5xx is retried. A
  * change that stays refused (run.h) is logged and shown in `status`, and waits until the file or
- * the leader changes. Thread: the loop. */
+ * the leader changes.
+ *
+ * A change by hand stays until then, too. It starts a *check*: a run that changes nothing, and only
+ * reports what differs. Thread: the loop. */
 #ifndef POSTOFFICE_DEFINITIONS_RECONCILER_H
 #define POSTOFFICE_DEFINITIONS_RECONCILER_H
 
 #include "base/file_watch.h"
 #include "http/server/server.h"
 #include "run.h"
+#include "storage/apply/applied.h"
 
 struct reconciler {
     const char *path; /* NULL: no file is given, and nothing happens. */
@@ -21,6 +25,8 @@ struct reconciler {
     bool leads;
     bool released;      /* The hold may have ended since the lists were read. */
     bool held;          /* The last plan left changes out because of a hold. */
+    bool needs_check;   /* Something was changed by hand since the lists were read. */
+    bool checks;        /* The run is a check. */
     bool restart;       /* Start a new run once no request is in flight. */
     bool failed;        /* The run sends nothing more, and waits for its requests. */
     unsigned in_flight; /* The number of requests in flight. */
@@ -44,9 +50,8 @@ void reconciler_begin(struct reconciler *reconciler);
 void reconciler_stop(struct reconciler *reconciler);
 /* Call it when the file has changed. */
 void reconciler_reload(void *reconciler);
-/* Call it when a publisher was resumed or deleted, or a topic deleted. That may end the hold of a
- * restored cluster. */
-void reconciler_hold_may_have_ended(struct reconciler *reconciler);
+/* Call it for each applied command while this node leads. */
+void reconciler_applied(struct reconciler *reconciler, const struct applied *applied);
 /* Call it after the server is closed. The struct must stay valid until the loop ends. */
 void reconciler_close(struct reconciler *reconciler);
 

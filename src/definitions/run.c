@@ -3,18 +3,20 @@
 #include "base/codec.h"
 #include "base/memory.h"
 #include "masks.h"
+#include "match.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum phase { READING_TOPICS, READING_PUBLISHERS, PLANNED, CHANGING };
+enum phase { READING_TOPICS, READING_PUBLISHERS, READING_FORMER, PLANNED, CHANGING };
 
 struct definitions_run {
     struct definitions wanted;
     struct plan_options options;
     enum phase phase;
-    json_t *lists[2]; /* The topics and publishers read so far. */
-    json_t *cursor;   /* The cursor of the next page; NULL for the first. */
+    json_t *lists[PLANNED]; /* The rows that each phase has read so far. */
+    json_t *unread; /* Its keys are the topics whose former publishers are yet to be read. */
+    json_t *cursor; /* The cursor of the next page; NULL for the first. */
     struct plan plan;
     size_t sent;           /* The number of changes sent. */
     size_t done;           /* The number of changes answered. */
@@ -35,7 +37,8 @@ struct definitions_run *definitions_run_new(struct definitions *wanted, struct p
     run->options = options;
     run->refusals = json_array();
     run->planned = json_object();
-    for (unsigned i = 0; i < 2; i++)
+    run->unread = json_object();
+    for (unsigned i = 0; i < PLANNED; i++)
         run->lists[i] = json_array();
     return run;
 }
@@ -46,10 +49,11 @@ void definitions_run_free(struct definitions_run *run)
         return;
     definitions_close(&run->wanted);
     plan_close(&run->plan);
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = 0; i < PLANNED; i++)
         json_decref(run->lists[i]);
     json_decref(run->refusals);
     json_decref(run->planned);
+    json_decref(run->unread);
     json_decref(run->cursor);
     encoder_close(&run->path);
     free(run->body);
@@ -82,10 +86,19 @@ void definitions_run_start_changes(struct definitions_run *run)
     run->phase = CHANGING;
 }
 
+static const char *first_unread(const struct definitions_run *run)
+{
+    return json_object_iter_key(json_object_iter(run->unread));
+}
+
 static void next_page(struct definitions_run *run)
 {
     static const char *const lists[] = {"/api/topics", "/api/publishers"};
     run->path.length = 0;
+    if (run->phase == READING_FORMER) {
+        encoder_print(&run->path, "/api/topics/%s/former-publishers", first_unread(run));
+        return;
+    }
     /* A cursor needs no percent-encoding. */
     encoder_print(&run->path, "%s?limit=1000%s%s", lists[run->phase],
                   run->cursor != NULL ? "&cursor=" : "",
@@ -126,6 +139,12 @@ bool definitions_run_next(struct definitions_run *run, struct definitions_reques
         ret->path = encoder_text(&run->path);
         return true;
     }
+    /* What differs visibly needs no comparison. */
+    while (run->options.only_compares && run->phase == CHANGING && run->sent < run->plan.count &&
+           !run->plan.changes[run->sent].resends_only) {
+        run->sent++;
+        run->done++;
+    }
     const struct change *change = next_change(run);
     if (change == NULL)
         return false;
@@ -136,7 +155,62 @@ bool definitions_run_next(struct definitions_run *run, struct definitions_reques
     ret->method = change->method;
     ret->path = change->path;
     ret->body = run->body;
+    if (run->options.only_compares) {
+        run->path.length = 0;
+        encoder_print(&run->path, "%s/compare", change->path);
+        ret->method = "POST";
+        ret->path = encoder_text(&run->path);
+    }
     return true;
+}
+
+/* Only an entry that matches no present publisher can mean a former one, and that matters only in
+ * a topic with publishers or messages. */
+static void find_unread(struct definitions_run *run)
+{
+    json_t *topic, *unmatched = json_object();
+    size_t i;
+    (void)match_publishers(&run->wanted, run->lists[READING_PUBLISHERS], NULL, NULL);
+    for (i = 0; i < run->wanted.publisher_count; i++) {
+        const struct definition *entry = &run->wanted.publishers[i];
+        if (entry->shown == NULL)
+            json_object_set_new(
+                unmatched, json_string_value(json_object_get(entry->state, "topic")), json_true());
+    }
+    json_array_foreach(run->lists[READING_TOPICS], i, topic)
+    {
+        const char *name = json_string_value(json_object_get(topic, "name"));
+        if (json_object_get(unmatched, name) != NULL &&
+            json_integer_value(json_object_get(topic, "publishers")) +
+                    json_integer_value(json_object_get(topic, "messages")) >
+                0)
+            json_object_set_new(run->unread, name, json_true());
+    }
+    json_decref(unmatched);
+}
+
+/* Goes on after a whole list, and makes the plan after the last. */
+static int end_list(struct definitions_run *run, struct error *error)
+{
+    const json_t *topics = run->lists[READING_TOPICS], *publishers = run->lists[READING_PUBLISHERS];
+    if (run->phase == READING_FORMER)
+        json_object_del(run->unread, first_unread(run));
+    else if (++run->phase == READING_FORMER)
+        find_unread(run);
+    if (run->phase != READING_FORMER || json_object_size(run->unread) > 0)
+        return 0;
+    run->phase = PLANNED;
+    int rc = match_publishers(&run->wanted, publishers, run->lists[READING_FORMER], error);
+    if (rc == 0)
+        rc = masks_resolve(&run->wanted, topics, error);
+    return rc == 0 ? plan_make(&run->wanted, topics, publishers, run->options, &run->plan, error)
+                   : rc;
+}
+
+bool definitions_run_accepts(const struct definitions_run *run, int status)
+{
+    /* The node is older than 0.6.0, or the token is a customer's, or the topic is gone. */
+    return status / 100 == 2 || (run->phase == READING_FORMER && (status == 403 || status == 404));
 }
 
 int definitions_run_take(struct definitions_run *run, const json_t *answer, struct error *error)
@@ -148,19 +222,12 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer, stru
     run->reading = false;
     json_t *data = json_object_get(answer, "data");
     json_t *cursor = json_object_get(answer, "next_cursor");
-    if (!json_is_array(data))
+    if (!json_is_array(data) && run->phase != READING_FORMER)
         return error_set(error, ERR_INVALID, "the answer is not a list");
     json_array_extend(run->lists[run->phase], data);
     json_decref(run->cursor);
     run->cursor = json_is_string(cursor) ? json_incref(cursor) : NULL;
-    if (run->cursor == NULL)
-        run->phase++;
-    if (run->phase != PLANNED)
-        return 0;
-    int rc = masks_resolve(&run->wanted, run->lists[0], run->lists[1], error);
-    if (rc != 0)
-        return rc;
-    return plan_make(&run->wanted, run->lists[0], run->lists[1], run->options, &run->plan, error);
+    return run->cursor == NULL ? end_list(run, error) : 0;
 }
 
 /* ---- Refusals ---- */
@@ -218,7 +285,8 @@ bool definitions_run_replan(struct definitions_run *run)
     struct encoder name = {0};
     size_t refused = json_array_size(run->refusals);
     bool stuck = run->plans > 0 && refused == run->done;
-    if (refused == 0 || stuck || run->plans + 1 == DEFINITIONS_PLANS_MAX)
+    if (refused == 0 || stuck || run->options.only_compares ||
+        run->plans + 1 == DEFINITIONS_PLANS_MAX)
         return false;
     for (size_t i = 0; i < run->plan.count; i++)
         json_object_set_new_nocheck(run->planned, name_of(&run->plan.changes[i], &name),
@@ -226,7 +294,7 @@ bool definitions_run_replan(struct definitions_run *run)
     encoder_close(&name);
     plan_close(&run->plan);
     json_array_clear(run->refusals);
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = 0; i < PLANNED; i++)
         json_array_clear(run->lists[i]);
     run->plans++;
     run->sent = run->done = 0;

@@ -1,6 +1,6 @@
 /* run.h - makes a cluster match a definitions file, by requests to its API.
  *
- *     READING --both lists are read--> PLANNED --definitions_run_start_changes()--> CHANGING
+ *     READING --the lists are read---> PLANNED --definitions_run_start_changes()--> CHANGING
  *        ^                                                                             |
  *        +--------------------------- definitions_run_replan() ------------------------+
  *
@@ -45,6 +45,8 @@ void definitions_run_free(struct definitions_run *run); /* NULL is fine. */
 /* Gets the next request. Returns false if there is none until another answer arrives. If no request
  * is in flight then, the phase is over. */
 bool definitions_run_next(struct definitions_run *run, struct definitions_request *ret);
+/* Returns whether an answer with this status counts as successful. */
+bool definitions_run_accepts(const struct definitions_run *run, int status);
 /* Takes a successful answer: the JSON of a list, or NULL for a change. Errors: those of
  * plan_make(). */
 int definitions_run_take(struct definitions_run *run, const json_t *answer, struct error *error);

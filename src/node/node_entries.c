@@ -97,9 +97,7 @@ static void notify_applied(struct node *node, struct applying *applying)
             recovery_applied(node->recovery, &applied);
             if (applied.keyed)
                 service_key_applied(node->service);
-            if (applied.type == COMMAND_PUBLISHER_PAUSE ||
-                applied.type == COMMAND_PUBLISHER_DELETE || applied.type == COMMAND_TOPIC_DELETE)
-                reconciler_hold_may_have_ended(&node->definitions);
+            reconciler_applied(&node->definitions, &applied);
         }
     }
     catalog_set_applied_index(node->catalog, item->index);

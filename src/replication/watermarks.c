@@ -72,18 +72,33 @@ uint64_t watermarks_room(const struct writer_statistics *now, const struct water
                : 0;
 }
 
+uint64_t watermarks_used(const struct writer_statistics *now)
+{
+    const struct store_space *space = &now->space;
+    return space->file_bytes > space->reusable_bytes ? space->file_bytes - space->reusable_bytes
+                                                     : 0;
+}
+
+uint64_t watermarks_store_room(const struct writer_statistics *now, const struct watermarks *limits)
+{
+    uint64_t used = watermarks_used(now);
+    uint64_t mapped = used + now->backlog * DELIVERY_BYTES;
+    uint64_t limit = limits->store_bytes_max / 10 * 9, map = now->space.map_bytes / 10 * 9;
+    if (used > limit || mapped > map)
+        return 0;
+    return (limit - used < map - mapped ? limit - used : map - mapped) + 1;
+}
+
 const char *watermarks_reason(const struct writer_statistics *now, const struct watermarks *limits)
 {
     const struct store_space *space = &now->space;
     uint64_t owed = now->backlog * DELIVERY_BYTES;
-    uint64_t used =
-        space->file_bytes > space->reusable_bytes ? space->file_bytes - space->reusable_bytes : 0;
     if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min))
         return "the disk has less free space than --min-free-bytes";
     if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min + owed))
         return "the disk has no more free space than --min-free-bytes and what waits to be "
                "delivered need";
-    if (used > limits->store_bytes_max / 10 * 9 || used + owed > space->map_bytes / 10 * 9)
+    if (watermarks_store_room(now, limits) == 0)
         return "the store has reached --max-store-bytes";
     return NULL;
 }

@@ -21,6 +21,7 @@ struct subject {
     bool cancelled; /* The command names its message, which is cancelled. */
     /* The message's id if the publisher is not named, so that its filter holds; else 0. */
     uint64_t filtered_id;
+    bool spares_discarded;
 };
 
 /* Sets *ret_code to 0 on success, ERR_EXISTS if there was nothing to do, and ERR_BUSY or
@@ -140,6 +141,11 @@ static int retry(struct store *store, const struct subject *subject, int *ret_co
     int rc = row_to_change(store, subject, &row, ret_code, error);
     if (*ret_code != 0)
         return 0;
+    if (subject->spares_discarded &&
+        (rc == ERR_NOT_FOUND || (rc == 0 && row.state == DELIVERY_DISCARDED))) {
+        *ret_code = ERR_CONFLICT;
+        return 0;
+    }
     if (rc == ERR_NOT_FOUND)
         return retry_rowless(store, subject, ret_code, error);
     if (rc != 0)
@@ -266,6 +272,20 @@ static int decide_all(struct store *store, decide_function *decide, uint32_t top
     return rc;
 }
 
+/* A discard was somebody's decision. It is undone only if the retry can mean nothing else: not even
+ * a delivery that is in flight just now. */
+static int retry_all(struct store *store, uint32_t topic_id, struct subject subject,
+                     struct command_result *result, struct error *error)
+{
+    subject.spares_discarded = true;
+    int rc = decide_all(store, retry, topic_id, subject, result, error);
+    if (rc != 0 || result->code != ERR_CONFLICT)
+        return rc;
+    subject.spares_discarded = false;
+    result->code = 0;
+    return decide_all(store, retry, topic_id, subject, result, error);
+}
+
 static int decide_one(struct store *store, decide_function *decide, uint32_t topic_id,
                       uint32_t publisher_id, struct subject subject, struct command_result *result,
                       struct error *error)
@@ -333,6 +353,9 @@ static int decision(struct store *store, const struct command *command, decide_f
                               .filtered_id = decoded.publisher_id == 0 ? decoded.message_id : 0};
     result->id = decoded.message_id;
     result->topic_id = place.topic_id;
+    if (decoded.publisher_id == 0 && decide == retry &&
+        store->level >= FEATURE_LEVEL_DISCARDED_LAST)
+        return retry_all(store, place.topic_id, subject, result, error);
     return decoded.publisher_id == 0
                ? decide_all(store, decide, place.topic_id, subject, result, error)
                : decide_one(store, decide, place.topic_id, decoded.publisher_id, subject, result,

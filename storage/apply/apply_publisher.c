@@ -3,6 +3,40 @@
 #include "storage/model/feature_level.h"
 #include "storage/model/former_targets.h"
 #include "storage/tables/failure.h"
+#include "storage/tables/former.h"
+
+/* ---- Former publishers ---- */
+
+/* Notes the name and target that a publisher gives up. With `end` it is deleted. */
+static int former_note(struct store *store, uint32_t id, const struct publisher_row *row,
+                       uint64_t end, struct error *error)
+{
+    struct key key = key_of_u32(row->topic_id);
+    struct slice list;
+    if (store->level < FEATURE_LEVEL_FORMER)
+        return 0;
+    int rc = former_get(&store->transaction, row->topic_id, &list, error);
+    if (rc != 0 && rc != ERR_CORRUPT) /* The store has noted the damage, which stops no deletion. */
+        return rc;
+    list = former_publishers_add(list, id, &row->options, row->former_targets, end, &store->arena);
+    return record_put(&store->transaction, DATABASE_FORMER, key_slice(&key), list, error);
+}
+
+/* Starts a new publisher with the first message that a deleted one has not known. */
+static int progress_follow(struct store *store, const struct topic_state *topic, uint32_t after_id,
+                           struct progress *progress, struct error *error)
+{
+    uint64_t end = 0, later = 0;
+    int rc = machine_write_messages(store, error);
+    if (rc == 0)
+        rc = former_find_end(&store->transaction, topic->id, &topic->row, after_id, &end, &later,
+                             error);
+    if (rc == 0 && end != 0) {
+        progress->start = progress->next = end;
+        progress->start_count = topic->row.messages - later;
+    }
+    return rc;
+}
 
 /* ---- Create ---- */
 
@@ -73,11 +107,18 @@ static int create(struct store *store, const struct command *command,
         .paused_by = create->paused ? who : slice_of(NULL, 0),
         .options = create->options,
     };
+    struct progress progress = {0};
+    progress_begin(&progress, &topic->row, create->from_now);
+    int rc = create->after_id != 0
+                 ? progress_follow(store, topic, create->after_id, &progress, error)
+                 : 0;
+    if (rc != 0)
+        return rc;
     struct publisher_state *publisher =
         machine_add_publisher(store, store->global.next_publisher_id++, topic->id);
     publisher->paused = create->paused;
     machine_set_publisher_options(publisher, &create->options);
-    progress_begin(&publisher->progress, &topic->row, create->from_now);
+    publisher->progress = progress;
     topic->row.publishers++;
     machine_touch_topic(store, topic);
     result->id = publisher->id;
@@ -226,6 +267,9 @@ static int update(struct store *store, struct publisher_state *publisher,
         machine_touch_publisher(store, publisher);
         rc = target_move(store, publisher->id, from, to, error);
     }
+    if (rc == 0 && (moves || (row->options.name.length > 0 &&
+                              !slice_equal(row->options.name, update->options.name))))
+        rc = former_note(store, publisher->id, row, 0, error);
     if (!slice_equal(row->options.filter, update->options.filter))
         topic_sweep_again(store, publisher->topic_id, 0, UINT64_MAX);
     /* Attempts have the leader's time too. The store's clock stays ahead after a wrong one. */
@@ -354,6 +398,11 @@ int apply_publisher_delete(struct store *store, const struct command *command,
     }
     result->id = id;
     result->topic_id = topic->id;
-    rc = publisher_drop(store, publisher, error);
+    struct publisher_row row = {0};
+    rc = publisher_row_get(store, id, &row, error);
+    if (rc == 0)
+        rc = former_note(store, id, &row, topic->row.last_position + 1, error);
+    if (rc == 0)
+        rc = publisher_drop(store, publisher, error);
     return rc == 0 ? replays_cancel(store, error) : rc;
 }

@@ -2,6 +2,7 @@
 
 #include "storage/model/audit.h"
 #include "storage/model/command.h"
+#include "storage/model/former_publishers.h"
 #include "storage/model/history.h"
 #include "storage/tables/body.h"
 #include "storage/tables/failure.h"
@@ -64,6 +65,14 @@ static int check_progress(struct slice content)
     return rc;
 }
 
+static int check_former(struct slice list)
+{
+    int rc = 0;
+    while (rc == 0 && list.length > 0)
+        rc = former_publishers_next(&list, &(struct former_publisher){0});
+    return rc;
+}
+
 static int decode(enum database database, struct slice key, struct slice content)
 {
     switch (database) {
@@ -108,6 +117,8 @@ static int decode(enum database database, struct slice key, struct slice content
         return settlement_run_decode(key, content, &(struct settlement_run){0});
     case DATABASE_TOKEN:
         return token_row_decode(0, content, &(struct token){0});
+    case DATABASE_FORMER:
+        return check_former(content);
     case DATABASE_LINK:
         return link_mark_decode(content, &(struct link_mark){0});
     case DATABASE_AUDIT:

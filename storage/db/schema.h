@@ -26,6 +26,7 @@
  *     pub         id u32                            pause, options
  *     topic_pub   topic u32, publisher u32          -
  *     pub_triple  topic u32, type u8, target hash   publisher id
+ *     former      topic u32                         former_publishers.h
  *     hot         publisher u32                     cursor, counters, open set
  *     out         publisher u32, first position u64 run of outcomes
  *     exc         publisher u32, position u64       state, attempts kept
@@ -58,7 +59,7 @@
  *     msg, chunk, gone, log, kidx,  by retention, once every publisher has settled the
  *     spos, out, exc, exs           message; by erasing; or with the topic
  *     rdue, bkey, bfirst, sdue, sid when the delivery is tried, the key is free, or it is due
- *     topic, pub, hot, fail         with the topic or publisher, and so do their indexes
+ *     topic, former, pub, hot, fail with the topic or publisher, and so do their indexes
  *     done                          a part of its outdated rows with each commit
  *     idem, idem_time               a day later, by the next requests with a key; those of
  *                                   recovered messages once their host lists them no more
@@ -126,7 +127,8 @@ enum {
     X(DATABASE_CHUNK, 31, "chunk", true)                                                           \
     X(DATABASE_GONE, 32, "gone", true)                                                             \
     X(DATABASE_LINK, 33, "link", true)                                                             \
-    X(DATABASE_IDEMPOTENCY_HASH, 34, "idem_hash", false)
+    X(DATABASE_IDEMPOTENCY_HASH, 34, "idem_hash", false)                                           \
+    X(DATABASE_FORMER, 35, "former", true)
 /* The databases of the search index (index.h), which has its own environment. */
 #define INDEX_DATABASES(X)                                                                         \
     X(INDEX_META, 200, "meta", false)                                                              \

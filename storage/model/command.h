@@ -187,6 +187,9 @@ struct command_publisher_create {
     uint32_t topic_id;
     /* Start after the topic's last message, not at its oldest one. */
     bool from_now;
+    /* Start where this publisher was deleted, if the topic remembers that; 0: none. Needs
+     * FEATURE_LEVEL_FORMER. */
+    uint32_t after_id;
     bool paused;
     struct publisher_options options;
 };

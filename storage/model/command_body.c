@@ -139,7 +139,12 @@ static void publisher_create_serialize(struct serializer *s,
                                        struct command_publisher_create *create)
 {
     serialize_u32(s, &create->topic_id);
-    SERIALIZE_FLAGS(s, &create->from_now, &create->paused);
+    bool follows = create->after_id != 0;
+    SERIALIZE_FLAGS(s, &create->from_now, &create->paused, &follows);
+    if (follows) {
+        serialize_u32(s, &create->after_id);
+        serialize_check(s, create->after_id != 0);
+    }
     publisher_options_serialize(s, &create->options);
 }
 DEFINE_COMMAND_ENCODER(command_publisher_create_encode, COMMAND_PUBLISHER_CREATE,

@@ -36,7 +36,8 @@
  *                     origin ids, marks by name, replays for a centre; more links and tokens;
  *                     pull:// targets; the method of publishers; rotating tokens;
  *                     former targets, and an answer's headers in attempts; asking the leader for its index
- *     7      0.6.0
+ *     7      0.6.0    names of publishers; former publishers, and new ones that follow them;
+ *                     a retry at all publishers that leaves discarded deliveries alone
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -99,6 +100,9 @@ enum {
     FEATURE_LEVEL_PULL = 6,
     FEATURE_LEVEL_ATTEMPTS = 6,
     FEATURE_LEVEL_READ_INDEX = 6,
+    FEATURE_LEVEL_NAMES = 7,
+    FEATURE_LEVEL_FORMER = 7,
+    FEATURE_LEVEL_DISCARDED_LAST = 7,
     FEATURE_LEVEL_KNOWN = 7, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

@@ -5,7 +5,7 @@
 #include "options.h"
 #include "target_mask.h"
 
-static bool take_next(struct slice *list, uint64_t *ret_until_ms, struct slice *ret_target)
+bool former_targets_next(struct slice *list, uint64_t *ret_until_ms, struct slice *ret_target)
 {
     struct slice time;
     if (text_list_next(list, &time) != 0 || time.length != sizeof *ret_until_ms ||
@@ -33,10 +33,10 @@ struct slice former_targets_change(struct slice list, const struct publisher_opt
     uint64_t until_ms;
     bool moves = !slice_equal(old->target, new->target);
     uint32_t left = moves;
-    for (struct slice rest = list; take_next(&rest, &until_ms, &target);)
+    for (struct slice rest = list; former_targets_next(&rest, &until_ms, &target);)
         left++;
     /* One more stands for all that are forgotten. */
-    while (take_next(&list, &until_ms, &target)) {
+    while (former_targets_next(&list, &until_ms, &target)) {
         if (--left > BOUND_FORMER_TARGETS)
             continue;
         add(&out, until_ms, left == BOUND_FORMER_TARGETS ? slice_text("") : target,
@@ -53,7 +53,7 @@ bool former_targets_find(struct slice list, uint64_t at_ms, struct slice *ret_ta
 {
     uint64_t until_ms;
     struct slice target;
-    while (take_next(&list, &until_ms, &target)) {
+    while (former_targets_next(&list, &until_ms, &target)) {
         if (at_ms < until_ms) {
             *ret_target = target;
             return true;

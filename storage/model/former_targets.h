@@ -14,6 +14,8 @@
 struct slice former_targets_change(struct slice list, const struct publisher_options *old,
                                    const struct publisher_options *new, uint64_t now_ms,
                                    struct arena *arena);
+/* Removes the oldest one from the list. Returns false at its end. */
+bool former_targets_next(struct slice *list, uint64_t *ret_until_ms, struct slice *ret_target);
 /* Returns false if the publisher had its present target at this time. Otherwise *ret_target borrows
  * from the list; empty: it is forgotten. */
 bool former_targets_find(struct slice list, uint64_t at_ms, struct slice *ret_target);

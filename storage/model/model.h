@@ -177,6 +177,7 @@ struct publisher_options {
     struct slice oauth_scope;
     struct slice oauth_audience;
     enum oauth_auth_method oauth_auth_method;
+    struct slice name; /* publisher_name.h; empty: none. */
     /* What a token of the role subscribe has chosen: http/rules/limited.h. */
     bool is_customers;
     bool url_is_customers;

@@ -31,6 +31,7 @@ enum option_type {
     OPTION_ORIGIN, /* A host, or a URL whose password is secret. */
     OPTION_PLACE,  /* A header's name or a JSON pointer. */
     OPTION_HEADER_NAME,
+    OPTION_PUBLISHER_NAME,
     OPTION_BASIC_AUTH,
     OPTION_CERTIFICATE,
     OPTION_PRIVATE_KEY,
@@ -171,7 +172,8 @@ extern const struct option_table publisher_option_table;
     INTERNAL(38, is_customers, OPTION_BOOLEAN, .level = 6) \
     INTERNAL(39, url_is_customers, OPTION_BOOLEAN, .level = 6) \
     OPTION(40, method, "method", CHOICE("POST", "PUT", "PATCH"), \
-           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("Any method but POST", 6, "0.5.0"))
+           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("Any method but POST", 6, "0.5.0")) \
+    OPTION(41, name, "name", OPTION_PUBLISHER_NAME, LEVEL("A publisher's name", 7, "0.6.0"))
 /* clang-format on */
 
 /* These expand to the names in the API and a final NULL. */

@@ -43,6 +43,12 @@ struct publisher_view {
     /* By Retry-After, possibly in the past; 0: not throttled. */
     uint64_t throttled_until_ms;
     uint64_t first_due_ms; /* First retry; 0: none. */
+    /* The replay that this retry belongs to. */
+    struct replay_progress {
+        uint32_t id; /* 0: none. */
+        uint64_t done;
+        uint64_t started_ms;
+    } replay;
 };
 
 /* The `state` of a publisher in the API. If several things hold it up, it is the one that must end
@@ -76,8 +82,10 @@ struct publisher_cursor {
 struct publisher_query {
     struct slice reach; /* List of topics that the caller may see. */
     struct slice topic; /* By name. */
-    /* Part of topic, target or description; the case of A to Z does not matter. */
+    /* Part of name, topic, target or description; the case of A to Z does not matter. */
     struct slice text;
+    struct slice name;
+    struct slice host;   /* As target_host() gives it, in any case. */
     uint32_t conditions; /* Set of 1 << enum publisher_condition. */
     /* The ids of the publishers that their own rate limit holds up, ascending. */
     const uint32_t *limited;

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/publisher_name.h"
 #include "storage/model/target_place.h"
 
 #include <assert.h>
@@ -34,6 +35,7 @@ struct catalog {
     void *names; /* Search tree of topic entries by name. */
     /* Search tree of publishers by topic and place; it has the first of each. */
     void *places;
+    void *publisher_names; /* Search tree of the named publishers, by scope and name. */
     struct cluster_identity identity;
     struct link_book links;
     uint64_t applied_index;
@@ -64,6 +66,16 @@ static int compare_places(const void *left, const void *right)
     if (first->options.type != second->options.type)
         return first->options.type < second->options.type ? -1 : 1;
     return compare_texts(a->place, b->place);
+}
+
+static int compare_publisher_names(const void *left, const void *right)
+{
+    const struct publisher *a = left, *b = right;
+    uint32_t first = publisher_name_scope(a->topic_id, &a->options);
+    uint32_t second = publisher_name_scope(b->topic_id, &b->options);
+    if (first != second)
+        return first < second ? -1 : 1;
+    return compare_texts(a->options.name, b->options.name);
 }
 
 struct catalog *catalog_new(void)
@@ -111,6 +123,19 @@ static void leave_place(struct catalog *catalog, struct publisher_entry *entry)
     *at = entry->same;
 }
 
+static void enter_indexes(struct catalog *catalog, struct publisher_entry *entry)
+{
+    enter_place(catalog, entry);
+    if (entry->visible.publisher.options.name.length > 0)
+        tsearch(entry, &catalog->publisher_names, compare_publisher_names);
+}
+
+static void leave_indexes(struct catalog *catalog, struct publisher_entry *entry)
+{
+    leave_place(catalog, entry);
+    tdelete(entry, &catalog->publisher_names, compare_publisher_names);
+}
+
 static void publisher_entry_free(struct publisher_entry *entry)
 {
     arena_close(&entry->texts);
@@ -129,7 +154,7 @@ void catalog_free(struct catalog *catalog)
     }
     struct publisher_entry *publisher;
     for (uint32_t id = 0; (publisher = table_next(&catalog->publishers, &id)) != NULL;) {
-        leave_place(catalog, publisher);
+        leave_indexes(catalog, publisher);
         publisher_entry_free(publisher);
     }
     link_book_close(&catalog->links);
@@ -198,7 +223,7 @@ static void add_publisher(struct catalog *catalog, const struct publisher *publi
     set_pause(entry, publisher->paused, publisher->pause_reason, publisher->paused_by,
               publisher->paused_ms);
     table_set(&catalog->publishers, publisher->id, entry);
-    enter_place(catalog, entry);
+    enter_indexes(catalog, entry);
     TAILQ_INSERT_TAIL(&topic->publishers, entry, link);
     topic->topic.publishers++;
 }
@@ -286,7 +311,7 @@ static void drop_publisher(struct catalog *catalog, uint32_t id)
     struct topic_entry *topic = table_get(&catalog->topics, entry->visible.publisher.topic_id);
     TAILQ_REMOVE(&topic->publishers, entry, link);
     topic->topic.publishers--;
-    leave_place(catalog, entry);
+    leave_indexes(catalog, entry);
     table_set(&catalog->publishers, id, NULL);
     publisher_entry_free(entry);
 }
@@ -302,9 +327,9 @@ static void apply_update(struct catalog *catalog, const struct applied *applied)
     if (update->rotate)
         publisher_secret_rotate(&options, &entry->visible.publisher.options,
                                 applied->result->time_ms);
-    leave_place(catalog, entry);
+    leave_indexes(catalog, entry);
     keep_options(entry, &options);
-    enter_place(catalog, entry);
+    enter_indexes(catalog, entry);
     entry->visible.publisher.updated_ms = applied->result->time_ms;
 }
 
@@ -497,6 +522,16 @@ const struct catalog_publisher *catalog_publisher_same(const struct catalog *cat
         found = found->same;
     arena_close(&arena);
     return found == NULL ? NULL : &found->visible;
+}
+
+const struct catalog_publisher *catalog_publisher_named(const struct catalog *catalog,
+                                                        uint32_t topic_id,
+                                                        const struct publisher_options *options)
+{
+    const struct publisher key = {.topic_id = topic_id, .options = *options};
+    struct publisher_entry *const *found =
+        tfind(&key, &catalog->publisher_names, compare_publisher_names);
+    return found == NULL ? NULL : &(*found)->visible;
 }
 
 const struct topic *catalog_next_topic(const struct catalog *catalog, uint32_t *id)

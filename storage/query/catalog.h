@@ -46,6 +46,11 @@ const struct catalog_publisher *catalog_publisher_same(const struct catalog *cat
                                                        const struct publisher_options *options,
                                                        uint32_t but_id);
 
+/* Returns the publisher that has the name of these options in their scope (model/publisher_name.h). */
+const struct catalog_publisher *catalog_publisher_named(const struct catalog *catalog,
+                                                        uint32_t topic_id,
+                                                        const struct publisher_options *options);
+
 /* Returns the one with the next higher id than *id, and sets *id; NULL at the end. */
 const struct topic *catalog_next_topic(const struct catalog *catalog, uint32_t *id);
 const struct catalog_publisher *catalog_next_publisher(const struct catalog *catalog, uint32_t *id);

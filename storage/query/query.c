@@ -235,6 +235,9 @@ static int counts_fill(struct view *view, const struct publisher *publisher,
     progress_close(&progress);
     if (rc == 0)
         rc = view_first_due(view, publisher->id, &ret_view->first_due_ms, error);
+    ret_view->replay = (struct replay_progress){0};
+    if (rc == 0 && ret->retrying > 0)
+        rc = view_next_replay(view, publisher->id, &ret_view->replay, error);
     return rc;
 }
 

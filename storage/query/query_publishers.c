@@ -6,9 +6,11 @@
  * the page are then read in full. */
 #include "storage/query/query.h"
 
+#include "base/slice_parse.h"
 #include "storage/apply/tally.h"
 #include "storage/db/schema.h"
 #include "storage/model/command.h"
+#include "storage/model/target_host.h"
 #include "storage/query/view.h"
 
 #include <ctype.h>
@@ -52,6 +54,18 @@ static bool target_has(const struct publisher_options *options, struct slice tex
     bool has = text_has(publisher_target_shown(options, &arena), text);
     arena_close(&arena);
     return has;
+}
+
+static bool is_described(const struct listing *listing, const struct publisher_options *options)
+{
+    const struct publisher_query *query = listing->query;
+    struct arena arena = {0};
+    bool has_host = query->host.length == 0 ||
+                    slice_equal_ignoring_case(query->host, target_host(options->target, &arena));
+    arena_close(&arena);
+    return has_host && (query->name.length == 0 || slice_equal(query->name, options->name)) &&
+           (listing->topic.named || text_has(options->name, query->text) ||
+            target_has(options, query->text) || text_has(options->description, query->text));
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -161,8 +175,7 @@ static int find_place(struct listing *listing, uint32_t id, struct publisher_cur
     struct progress progress;
     *ret_place = (struct publisher_cursor){0};
     int rc = read_row(listing, id, &row, error);
-    if (rc != 0 || !(listing->topic.named || target_has(&row.options, query->text) ||
-                     text_has(row.options.description, query->text)))
+    if (rc != 0 || !is_described(listing, &row.options))
         return rc;
     rc = view_progress(listing->view, id, &progress, error);
     if (rc != 0)
@@ -287,7 +300,8 @@ static int find_all(struct listing *listing, struct arena *arena, struct error *
         return walk_reach(listing, error);
     if (query->topic.length > 0)
         return walk_named(listing, query->topic, error);
-    if (query->text.length == 0 && query->conditions == 0 &&
+    if (query->text.length + query->name.length + query->host.length == 0 &&
+        query->conditions == 0 &&
         tally_find(view->tally, view->applied.index, arena, &listing->summary))
         return add_by_summary(listing, arena, error);
     return walk(listing, 0, error);

@@ -3,7 +3,7 @@
  * Retrying, dead, ambiguous and discarded deliveries are found by their state, and pending ones
  * after the publisher's cursor. So a few dead letters among millions of messages are found at once.
  * The whole log is read only for delivered and filtered messages. */
-#include "storage/query/query.h"
+#include "storage/query/query_replay.h"
 
 #include "storage/query/search_stream.h"
 #include "storage/query/view.h"
@@ -17,10 +17,12 @@ struct feed {
     struct publisher publisher;
     struct filter *filter; /* The publisher's, if the replay sends. */
     struct progress progress;
+    uint64_t clock_ms;         /* The log's. */
     struct streams candidates; /* Positions. */
     struct log_walk walk;
     struct encoder readable;
     struct feed_item *items;
+    enum delivery_state *states;
     uint32_t count;
     size_t bytes;
 };
@@ -87,6 +89,15 @@ static bool is_cancelled_backlog(const struct message *message, const struct del
     return message->cancelled && delivery->state == DELIVERY_DISCARDED && delivery->since_ms == 0;
 }
 
+/* A user's replay may take hours. It must not undo a later discard, or repeat what has been sent
+ * meanwhile. A time beyond the log's clock is that of a wrong clock, and says nothing. */
+static bool was_settled_since(const struct feed *feed, const struct delivery *delivery)
+{
+    const struct replay *replay = feed->replay;
+    return replay_is_paced(replay) && delivery->since_ms > replay->started_ms &&
+           delivery->since_ms <= feed->clock_ms;
+}
+
 /* Adds the message if the replay selects it. */
 static int look(struct feed *feed, struct log_pair pair, struct error *error)
 {
@@ -109,7 +120,8 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (replay->unexamined != 0 && pair.position >= replay->unexamined &&
         delivery.state != DELIVERY_DISCARDED)
         return 0;
-    if (message.cancelled && delivery.state == DELIVERY_DISCARDED)
+    if (was_settled_since(feed, &delivery) ||
+        (message.cancelled && delivery.state == DELIVERY_DISCARDED))
         return 0;
     bool excluded =
         !message.lost && !filter_match(feed->filter, message.attributes, message.payload);
@@ -129,7 +141,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     /* Apply writes the attempts again. */
     for (uint32_t i = 0; i < delivery.history_count; i++)
         feed->bytes += attempt_text_bytes(&delivery.history[i]);
-    feed->count++;
+    feed->states[feed->count++] = delivery.state;
     return 0;
 }
 
@@ -160,22 +172,26 @@ static int fill(struct feed *feed, uint32_t count_max, size_t bytes_max, uint64_
     return rc == ERR_END ? 0 : rc;
 }
 
-int query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
-                      uint32_t count_max, size_t bytes_max, struct arena *arena,
-                      struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
-                      struct error *error)
+int query_replay_slice(struct view *view, const struct replay *replay, uint64_t from,
+                       uint32_t count_max, size_t bytes_max, struct arena *arena,
+                       struct replay_slice *ret, struct error *error)
 {
     struct feed feed = {.view = view,
                         .replay = replay,
                         .arena = arena,
                         .candidates.rising = true,
-                        .items = arena_take(arena, count_max * sizeof *feed.items)};
-    *ret_upto = replay->upto;
+                        .items = arena_take(arena, count_max * sizeof *feed.items),
+                        .states = arena_take(arena, count_max * sizeof *feed.states)};
+    *ret = (struct replay_slice){.items = feed.items, .states = feed.states, .upto = replay->upto};
     int rc = view_publisher(view, replay->publisher_id, arena, &feed.publisher, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "publisher %u: %s", replay->publisher_id, error_text(rc));
     if (rc == 0)
         rc = view_progress(view, replay->publisher_id, &feed.progress, error);
+    struct global_row global = {0};
+    if (rc == 0)
+        rc = record_get_global(&view->transaction, &global, error);
+    feed.clock_ms = global.clock_ms;
     if (rc == 0 && replay->request.action == REPLAY_SEND)
         feed.filter = filter_of_stored(feed.publisher.options.filter);
     if (rc == 0 && from < feed.progress.start)
@@ -185,13 +201,25 @@ int query_replay_feed(struct view *view, const struct replay *replay, uint64_t f
     if (rc == 0)
         rc = add_candidates(&feed, from, error);
     if (rc == 0)
-        rc = fill(&feed, count_max, bytes_max, ret_upto, error);
+        rc = fill(&feed, count_max, bytes_max, &ret->upto, error);
     log_walk_close(&feed.walk);
     streams_close(&feed.candidates);
     progress_close(&feed.progress);
     encoder_close(&feed.readable);
     filter_unref(feed.filter);
-    *ret_items = feed.items;
-    *ret_count = feed.count;
+    ret->count = feed.count;
+    return rc;
+}
+
+int query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
+                      uint32_t count_max, size_t bytes_max, struct arena *arena,
+                      struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
+                      struct error *error)
+{
+    struct replay_slice slice;
+    int rc = query_replay_slice(view, replay, from, count_max, bytes_max, arena, &slice, error);
+    *ret_items = slice.items;
+    *ret_count = slice.count;
+    *ret_upto = slice.upto;
     return rc;
 }

@@ -13,6 +13,7 @@ struct view {
     struct publisher_tally *tally; /* The store's. */
     struct body_reader bodies;     /* Opened at first use. */
     bool bodies_open;
+    bool has_no_replay; /* It is known that no replay has messages left to queue. */
 };
 
 /* List the ids in a database, or the publishers of a topic: ascending, above after_id, and at most
@@ -37,6 +38,9 @@ int view_oldest(struct view *view, uint32_t publisher_id, uint32_t topic_id,
 /* Finds when the publisher's first retry is due; 0: none. */
 int view_first_due(struct view *view, uint32_t publisher_id, uint64_t *ret_due_ms,
                    struct error *error);
+/* Finds the replay whose message the publisher sends next; id 0: none. */
+int view_next_replay(struct view *view, uint32_t publisher_id, struct replay_progress *ret,
+                     struct error *error);
 /* Copies the circuit, with its error's text in the arena. */
 void view_circuit(const struct progress *progress, struct arena *arena,
                   struct circuit *ret_circuit);

@@ -102,10 +102,15 @@ class Topic:
         for publisher in self.publishers:
             publisher.deliveries[message] = {outcome}
 
-    def subscribe(self, publisher, from_now):
+    def unsubscribe(self, publisher):
+        """Returns the messages that it does not get if a file brings it back."""
+        self.publishers.remove(publisher)
+        return [each for each in self.messages if each.due is None]
+
+    def subscribe(self, publisher, from_now, without=()):
         self.publishers.append(publisher)
         for message in self.messages:
-            if message.due is None and not from_now:
+            if message.due is None and not from_now and message not in without:
                 publisher.deliveries[message] = (
                     {Outcome("discarded", day=message.day), Outcome("discarded", queued=True)}
                     if message.cancelled
@@ -126,7 +131,18 @@ class Topic:
 
         publisher.change(message, outcomes)
 
-    def retry(self, publisher, message, named):
+    def spares_discarded(self, message):
+        """The possible answers to whether a retry without a publisher finds another delivery."""
+        others = [each.deliveries.get(message) or {Outcome("filtered")} for each in self.publishers]
+        if any(all(one.state in UNDELIVERED and one.had_turn for one in each) for each in others):
+            return {True}
+        return {False, any(one.state in UNDELIVERED for each in others for one in each)}
+
+    def retry(self, publisher, message, named, spares):
+        def either(each):
+            for spared in spares:
+                yield from [each] if spared and each.state == "discarded" else outcomes(each)
+
         def outcomes(each):
             if each.state == "discarded" and not named and not publisher.wants(message):
                 return [each] if each.had_turn else [each, Outcome()]
@@ -136,9 +152,9 @@ class Topic:
                 return [each, *each.again()]  # It may be in flight.
             return [each]
 
-        publisher.change(message, outcomes)
+        publisher.change(message, either)
 
-    def replay(self, publisher, messages, states, apply_filter):
+    def replay(self, publisher, messages, states, apply_filter, cancelled):
         """Returns the messages that it must match, and those that it may."""
         least, most = [], []
         for message in messages:
@@ -149,11 +165,11 @@ class Topic:
                     and not (message.cancelled and each.state == "discarded")
                     and (unfiltered or publisher.wants(message))
                 ):
-                    return list(each.again())
+                    return [*each.again(), each] if cancelled else list(each.again())
                 return [each]
 
             matches = [outcomes(each) != [each] for each in publisher.deliveries[message]]
-            if all(matches):
+            if all(matches) and not cancelled:
                 least.append(message)
             if any(matches):
                 most.append(message)

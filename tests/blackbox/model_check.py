@@ -36,6 +36,8 @@ class Checker:
     def __init__(self, site, name, topic):
         self.site, self.name, self.topic = site, name, topic
         self.targets = {}  # By publisher, also deleted ones.
+        # By publisher: how many messages its target had taken from a deleted one.
+        self.earlier = collections.Counter()
         self.out_of_order = set()  # (publisher, number) that were retried or replayed.
         # By (publisher, number): how often it may have arrived. It outlives both.
         self.allowed = collections.Counter()
@@ -71,7 +73,7 @@ class Checker:
         return listed, seen
 
     def _accepted(self, publisher):
-        numbers = self.targets[publisher].accepted()
+        numbers = self.targets[publisher].accepted()[self.earlier[publisher]:]
         counts = collections.Counter(numbers)
         for number, count in counts.items():
             assert count <= self.allowed[publisher, number], (

@@ -366,7 +366,7 @@ def test_cluster_members_and_transfer(cluster):
         (["search", "--state=odd"], "--state"),
         (["search", "--attribute=x"], "NAME=VALUE"),
         (["tail", "--count=x"], "--count"),
-        (["explain", "1", "--publisher=x"], "--publisher"),
+        (["explain", "1", "--publisher="], "--publisher"),
         (["explain"], "MESSAGE"),
         (["message", "show"], "ID"),
         (["replay", "start"], "PUBLISHER"),

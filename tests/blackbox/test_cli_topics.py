@@ -227,7 +227,7 @@ def test_missing_publisher_says_how_to_list_them(run, verb):
     "arguments, words",
     [
         (["publisher", "create", "-t", "no-such", "--target=x.example"], "`postoffice topic list'"),
-        (["publisher", "show", "x"], "ID is invalid"),
+        (["publisher", "show", "x"], "no publisher has the name 'x'"),
         (["publisher", "show", "x"], "`postoffice publisher list'"),
         (["replay", "show", "999"], "`postoffice replay list'"),
         (["explain", "1", "--publisher=999999"], "`postoffice "),

@@ -228,13 +228,15 @@ def test_inbox(machine):
 
 
 def test_cli(node):
-    settings, send, definitions = blocks("docs/cli.md")
+    settings, names, hosts, send, definitions = blocks("docs/cli.md")
     (node.home / "ca.pem").touch()
     (node.home / "orders.json").write_text('{\n  "number": 7\n}')
     (node.home / "payloads.ndjson").write_text("1\n2\n")
     message = {"topic": "orders", "payload": 3, "attributes": {}}
     (node.home / "messages.ndjson").write_text(json.dumps(message) + "\n")
     node.run(settings)
+    node.run(names)
+    node.run(hosts.replace("crm.example.com", "127.0.0.1:8000"))
     node.run(send)
     assert "number" in node.run("postoffice search --topic orders --q number --json")
     node.run(definitions)

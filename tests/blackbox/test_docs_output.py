@@ -33,8 +33,9 @@ def expect_eventually(read, expected, fits=str.__eq__):
 
 @in_sandbox
 def test_the_tutorial_shows_the_real_output(machine):
-    def on_terminal(command):
-        return machine.run(f"script -qec {shlex.quote('stty cols 200; ' + command)} /dev/null")
+    def on_terminal(command, before=""):
+        quoted = shlex.quote("stty cols 200; " + command)
+        return machine.run(f"{before}script -qec {quoted} /dev/null")
 
     def has_answered():
         return '"in_flight":0,' in machine.run("curl -s http://127.0.0.1:4000/api/publishers/1")
@@ -58,6 +59,9 @@ def test_the_tutorial_shows_the_real_output(machine):
                 expect_eventually(received, shown)
             elif re.match("postoffice (search|explain)", command):
                 expect_eventually(lambda again=command: on_terminal(again), shown)
+            elif "[y/N] y\n" in shown:  # The terminal echoes the answer when it is typed.
+                told = steady(on_terminal(command, "echo y | "))
+                assert told.replace("y\n", "", 1) == steady(shown).replace("y\n", "", 1)
             else:
                 assert steady(on_terminal(command)) == steady(shown)
     assert compared == page.count("\n$ ") > 10

@@ -92,7 +92,7 @@ def test_refuse_keeps_what_was_delivered(node, receiver):
     assert fill(node).status == 507
     node.wait_backlog(publisher)
     assert send(node, 0).status == 507
-    assert "topic change orders --when-full forget_settled" in status(node)
+    assert "(when_full forget_settled)" in status(node)
     good(run_program("topic", "change", "orders", "--when-full=forget_settled", "--url", node.url))
     assert send(node, 0).status == 201
 

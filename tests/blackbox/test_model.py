@@ -5,6 +5,7 @@ depends on the seed alone, and not on the node's timing.
 """
 
 import contextlib
+import dataclasses
 import functools
 import hmac
 import itertools
@@ -126,8 +127,11 @@ class Life(RuleBasedStateMachine):
         self.checker = Checker(site, self.name, self.topic)
         self.numbers = itertools.count(1)
         self.published = []
+        self.entries = {}  # The file of definitions, by publisher.
+        self.deleted = {}  # By publisher: the messages from before its deletion.
         self.erased = []  # Texts that no backup and no compacted file may have.
         self.budget = {"restore": 1, "compact": 2, "restart": 6, "run_a_copy": 1}  # These are slow.
+        self.budget["apply_definitions"] = 2
         body = {"name": self.name, "inbox": "github", "inbox_secret": SECRET}
         site.ask("POST", "/api/topics", {**body, "indexed_fields": ["/bad"]})
 
@@ -269,16 +273,22 @@ class Life(RuleBasedStateMachine):
 
     @step(pick=picks, named=st.booleans())
     def retry(self, pick, named):
+        spares = {each: self.topic.spares_discarded(each) for each in self.topic.messages}
         for publisher, message in self._decide("retry", UNDELIVERED | {"discarded"}, pick, named):
-            self.topic.retry(publisher, message, named)
+            self.topic.retry(publisher, message, named, {False} if named else spares[message])
             self.checker.out_of_order.add((publisher, message.number))
 
     # ---- Replays ----
 
-    def _replay(self, publisher, body):
-        """Returns the replay, once it has examined all messages."""
+    def _replay(self, publisher, body, cancelled=False):
+        """Returns the replay, once it has examined all messages or is cancelled."""
+        path = f"/api/publishers/{publisher.id}/replay"
         body = {name: value for name, value in body.items() if value}
-        replay = self.tell("POST", f"/api/publishers/{publisher.id}/replay", body).json()["data"]
+        for name in ("from", "state", "key", "q"):
+            assert self.site.ask("POST", path, {**body, name: ""}, also=[400]).status == 400
+        replay = self.tell("POST", path, body).json()["data"]
+        if cancelled:
+            self.tell("DELETE", f"/api/replays/{replay['id']}")
 
         def examined():
             now = self.site.data("GET", f"/api/replays/{replay['id']}")
@@ -293,17 +303,20 @@ class Life(RuleBasedStateMachine):
         key=one_of(None, None, "ann"),
         by_time=st.booleans(),
         apply_filter=seldom,
+        cancelled=seldom,
     )
-    def replay(self, pick, states, key, by_time, apply_filter):
+    def replay(self, pick, states, key, by_time, apply_filter, cancelled):
         for publisher in picked(self.topic.publishers, pick):
             body = {"state": states, "key": key, "apply_filter": apply_filter}
             body["from"] = by_time and self.site.time(-self.topic.today - 1)
-            replay = self._replay(publisher, body)
+            replay = self._replay(publisher, body, cancelled)
             messages = [each for each in publisher.deliveries if key in (None, each.key)]
-            least, most = self.topic.replay(publisher, messages, states, apply_filter)
+            least, most = self.topic.replay(publisher, messages, states, apply_filter, cancelled)
             self.checker.out_of_order |= {(publisher, each.number) for each in messages}
             self.checker.settle()
             assert len(least) <= replay["matched"] <= len(most), replay
+            later = self.site.data("GET", f"/api/replays/{replay['id']}")
+            assert later["matched"] == replay["matched"], "the replay has gone on"
             # It counts for a limited time, so a stall may make it fewer.
             assert (replay.get("outside_filter") or 0) <= sum(not publisher.wants(m) for m in most)
 
@@ -347,6 +360,7 @@ class Life(RuleBasedStateMachine):
         publisher.id = self.site.data("POST", "/api/publishers", body)["id"]
         print("   ", publisher)
         self.topic.subscribe(publisher, from_now)
+        self.entries[publisher] = {**body, "from_now": False}
 
     @step(options=subscriptions, from_now=seldom)
     def create_publisher(self, options, from_now):
@@ -357,7 +371,45 @@ class Life(RuleBasedStateMachine):
     def delete_publisher(self, pick):
         for publisher in picked(self.topic.publishers, pick):
             self.tell("DELETE", f"/api/publishers/{publisher.id}")
-            self.topic.publishers.remove(publisher)
+            self.deleted[publisher] = self.topic.unsubscribe(publisher)
+
+    # ---- The file of definitions ----
+
+    def _bring_back(self, old, identity):
+        """A new publisher takes the target over, and must send it nothing from before."""
+        new = dataclasses.replace(old, id=identity, deliveries={}, restored=())
+        self.entries[new] = self.entries.pop(old)
+        self.checker.targets[new] = self.checker.targets.pop(old)
+        self.checker.earlier[new] = self.checker.earlier.pop(old)
+        self.topic.subscribe(new, from_now=False, without=self.deleted.pop(old))
+        print("   ", new)
+
+    @step(
+        pick=picks, by_hand=st.sets(one_of("target", "name")), deletes=seldom, named=st.booleans()
+    )
+    def apply_definitions(self, pick, by_hand, deletes, named):
+        """The file has each publisher that there ever was. Only its names and filters change."""
+        for each in picked(self.topic.publishers, pick):
+            changes = {"target": self.entries[each]["target"], "name": next(NAMES)}
+            changes["target"] += "" if each.link else "moved"
+            self.tell("PATCH", f"/api/publishers/{each.id}", {key: changes[key] for key in by_hand})
+            if deletes:
+                self.delete_publisher(pick=pick)
+        for each, entry in self.entries.items():
+            name = f"{self.name}.{each.id}" if named else None
+            entry.update(name=name, filter=filter_of(each), active=not each.paused)
+        for each in self.deleted:
+            self.checker.earlier[each] = len(self.checker.targets[each].accepted())
+        node, file = self.site.node, json.dumps({"publishers": list(self.entries.values())})
+        done = run_program("apply", "-", f"--url={node.url}", f"--token={node.token}", stdin=file)
+        assert done.returncode == 0, done
+        rows = self.site.data("GET", f"/api/publishers?topic={self.name}")
+        ids = {row["target"]: row["id"] for row in rows}
+        for each in list(self.deleted):
+            self._bring_back(each, ids[self.entries[each]["target"]])
+        assert ids == {entry["target"]: each.id for each, entry in self.entries.items()}
+
+    # ---- Changes of publishers ----
 
     @step(pick=picks, wanted=filters)
     def change_filter(self, pick, wanted):

@@ -17,6 +17,7 @@ import { arrivals, go, here, title } from './state/route.ts'
 import { isCustomer, may, seesAll, session, signOut, term, type Role } from './state/session.ts'
 import { leave } from './state/unsaved.ts'
 import { count, counted } from './words/number.ts'
+import { countGrave } from './words/troubles.ts'
 
 interface Entry {
     path: string
@@ -230,8 +231,7 @@ function Spoken(props: { text: string }) {
 
 /** Leads to the Overview, which has all troubles and their next steps. */
 function AllTroubles() {
-    const counts = useTroubles()?.counts.filter((one) => one.severity !== 'info') ?? []
-    const more = counts.reduce((sum, one) => sum + one.count, 0) - 1
+    const more = countGrave(useTroubles()) - 1
     if (more < 0) return null
     return (
         <>
@@ -262,7 +262,7 @@ function Warnings() {
     if (warnings.value.length === 0) return null
     return (
         <p class="notice" role="alert">
-            {warnings.value.map((one) => `The ${one.pointer.slice(1)} ${one.detail} `)}
+            {warnings.value.map((one) => `${one.pointer === '' ? '' : `The ${one.pointer.slice(1)} `}${one.detail} `)}
             <button
                 type="button"
                 class="link"

@@ -51,6 +51,9 @@ export function Keys() {
             } else if (event.key === '/') {
                 event.preventDefault()
                 focusSearch()
+            } else if (event.key === 'j' && !event.defaultPrevented) {
+                // A table has taken the key if one of its rows has the focus.
+                document.querySelector<HTMLElement>('main tbody > tr[tabindex="0"]')?.focus()
             } else if (to !== undefined) {
                 go(to[0])
             }

@@ -141,7 +141,8 @@ async function proposals(text: string, caret: number): Promise<Proposal[]> {
 /** Finds the publisher that was named by a part of its name. */
 async function named(part: string): Promise<string> {
     const found = await publishers(part)
-    const [first, second] = found
+    const exact = found.filter(({ name }) => name === part)
+    const [first, second] = exact.length > 0 ? exact : found
     if (first === undefined) throw new Error(term(`No publisher has “${part}” in its name.`))
     if (second !== undefined) {
         throw new Error(term(`Several publishers have “${part}” in their names: choose one.`))

@@ -47,11 +47,11 @@ test('counts keep all digits, rates have two', async () => {
         '10',
         '1,268',
     ])
-    assert.deepEqual([0, 1204, 18_400_000_000, 999_999].map(bytes), [
+    assert.deepEqual([0, 1204, 18_400_000_000, 2 ** 20 - 1].map(bytes), [
         '0 B',
-        '1.2 kB',
-        '18.4 GB',
-        '1 MB',
+        '1.2 KiB',
+        '17.1 GiB',
+        '1 MiB',
     ])
 })
 
@@ -183,6 +183,18 @@ test('a search is parameters, and parameters are a search', async () => {
     assert.match(read('since:soon').faults[0].detail, /17:05/)
     assert.match(read('key:').faults[0].detail, /key/)
     // Names that every object has are no qualifiers and no states.
+    // Each piece of a payload asks for a text that the payload has, and survives its address.
+    const payload = '{"status": "paid",  "note": "error: no \\"x\\" on:hold", "ids": ["a", "b"]}'
+    for (const piece of ['"status": "paid"', '"paid",  "note"', '"note": "error: no \\"x\\" on:hold"', '["a", "b"]}', payload]) {
+        assert.deepEqual(read(piece).parameters, [['q', piece]])
+        assert.deepEqual(read(`topic:a ${piece} key:b`).parameters, [['topic', 'a'], ['key', 'b'], ['q', piece]])
+    }
+    for (let from = 0; from < payload.length; from++) {
+        for (let to = from + 1; to <= payload.length; to += 3) {
+            const search = [['topic', 'a'], ['q', payload.slice(from, to)]]
+            assert.deepEqual(read(write(search, now, local)).parameters, search)
+        }
+    }
     assert.deepEqual(read('constructor:3').parameters, [['q', 'constructor:3']])
     assert.match(read('state:constructor').faults[0].detail, /no state/)
 })
@@ -443,9 +455,9 @@ test('each node has its part, and the others go on without it', async () => {
     assert.match(says(outside), /^To take node 2 in again/)
     assert.equal(health({ now, zone: local, cluster: outside }).strong, 'Node 2 is in no cluster now.')
 
-    assert.equal(copied({ bytes: 5e8, of: 4e9, bytes_per_second: 0 }), '500 MB of about 4 GB')
-    assert.equal(copied({ bytes: 3.9e9, of: 4e9, bytes_per_second: 5e7 }), '3.9 of about 4 GB, 50 MB a second, 2 s more')
-    assert.equal(copied({ bytes: 4.1e9, of: 4e9, bytes_per_second: 5e7 }), '4.1 of about 4 GB, 50 MB a second')
+    assert.equal(copied({ bytes: 5e8, of: 4e9, bytes_per_second: 0 }), '477 MiB of about 3.7 GiB')
+    assert.equal(copied({ bytes: 3.9e9, of: 4e9, bytes_per_second: 5e7 }), '3.6 of about 3.7 GiB, 47.7 MiB a second, 2 s more')
+    assert.equal(copied({ bytes: 4.1e9, of: 4e9, bytes_per_second: 5e7 }), '3.8 of about 3.7 GiB, 47.7 MiB a second')
 })
 
 test('a pause promises only what holds', async () => {

@@ -149,6 +149,7 @@ static const char *expected(const struct flag *flag, const char *text)
     case FLAG_SWITCH:
     case FLAG_TEXT:
     case FLAG_LIST:
+    case FLAG_PUBLISHER:
     case FLAG_TIME:
     case FLAG_ID_OR_TIME:
     case FLAG_FILE:
@@ -174,6 +175,8 @@ static void take_flag(struct parse *parse, unsigned index, const char *text)
     const struct flag *flag = parse->flags[index];
     if (invocation->value_count == INVOCATION_VALUES_MAX)
         usage_error(invocation, "more than %d flags", INVOCATION_VALUES_MAX);
+    if (text != NULL && text[0] == '\0' && (flag->selects || flag->kind == FLAG_PUBLISHER))
+        usage_error(invocation, "--%s is empty: give it a value, or leave it out", flag->name);
     const char *wanted = text == NULL ? NULL : expected(flag, text);
     /* The value of a header is a credential. */
     if (wanted != NULL)
@@ -198,13 +201,27 @@ static struct slice argument_word(const struct subcommand *command, unsigned ind
     return slice_of(at, strcspn(at, " "));
 }
 
-static void take_argument(struct invocation *invocation, const char *text)
+/* argp passes the arguments after all flags. */
+static void take_as_flag(struct parse *parse, const char *text)
 {
+    const char *name = parse->invocation->command->argument_flag;
+    if (flag_given(parse->invocation, name))
+        usage_error(parse->invocation, "unexpected argument '%s': --%s is given too", text, name);
+    for (unsigned i = 0; i < parse->count; i++)
+        if (strcmp(parse->flags[i]->name, name) == 0)
+            take_flag(parse, i, text);
+}
+
+static void take_argument(struct parse *parse, const char *text)
+{
+    struct invocation *invocation = parse->invocation;
     unsigned index = invocation->argument_count;
     struct slice word = argument_word(invocation->command, index);
     /* This usually comes from an empty variable in a script. */
     if (text[0] == '\0' && word.length > 0)
         usage_error(invocation, "%.*s is empty", (int)word.length, (const char *)word.data);
+    if (index == 0 && invocation->command->argument_flag != NULL)
+        take_as_flag(parse, text);
     if (index == INVOCATION_ARGUMENTS_MAX || word.length == 0)
         usage_error(invocation, "unexpected argument '%s'", text);
     invocation->arguments[invocation->argument_count++] = text;
@@ -238,7 +255,7 @@ static error_t parse_flag(int key, char *text, struct argp_state *state)
     if (key == ARGP_KEY_ERROR) /* Only a wrong flag gets here. */
         flag_error(parse->invocation, state->argv, state->next);
     if (key == ARGP_KEY_ARG) {
-        take_argument(parse->invocation, text);
+        take_argument(parse, text);
         return 0;
     }
     if (key == ARGP_KEY_END) {

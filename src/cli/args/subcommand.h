@@ -25,6 +25,7 @@ enum flag_kind {
     FLAG_NUMBER,
     FLAG_TIME,       /* A time, which the node checks, or how long ago it was: 1h. */
     FLAG_ID_OR_TIME, /* Sent as a number if it is one, else like FLAG_TIME. */
+    FLAG_PUBLISHER,  /* A publisher's id or name, which is sent as the id. */
     FLAG_JSON,       /* A JSON value. */
     FLAG_PAIR,       /* NAME=VALUE; all pairs form an object. */
     FLAG_LIST,       /* A string; all of them form a list. */
@@ -53,6 +54,7 @@ struct flag {
     enum flag_place place;
     const char *member; /* The name in requests, if it differs. */
     bool required;
+    bool selects;  /* Without it the command acts on all, so an empty value is refused. */
     bool repeated; /* Every occurrence counts, not only the last. */
     int group;     /* --help puts a blank line between groups. */
     /* If set, this entry stands for the flags of another list. */
@@ -67,7 +69,8 @@ struct subcommand {
     const char *arguments;
     /* The name of the first argument in the API's errors, such as "name". NULL means "id". */
     const char *argument_member;
-    const struct flag *flags; /* May be NULL. */
+    const char *argument_flag; /* The first argument is short for this flag; NULL: it is not. */
+    const struct flag *flags;  /* May be NULL. */
     /* Complete command lines, one per line. */
     const char *example;
     /* The command gets the common flags, such as --url and --json. */

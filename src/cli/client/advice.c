@@ -142,7 +142,8 @@ void advise_on_answer(const struct invocation *invocation, const struct answer *
             advise("Nothing was stored: `postoffice status' shows what fills the topic, and "
                    "`postoffice topic change NAME --max-backlog-bytes' raises its limit.");
         else
-            advise("Nothing was stored: free disk space, or raise the node's --max-store-bytes.");
+            advise("Nothing was stored: `postoffice status' shows what takes the room, and what "
+                   "helps.");
         break;
     default:
         break;

@@ -446,6 +446,10 @@ struct answer client_end(struct client *client, CURLcode code)
     curl_easy_getinfo(client->easy, CURLINFO_RESPONSE_CODE, &answer.status);
     curl_easy_getinfo(client->easy, CURLINFO_RETRY_AFTER, &wait_seconds);
     answer.retry_after_ms = (uint64_t)wait_seconds * 1000;
+    struct curl_header *warning;
+    if (answer.status == 204 && curl_easy_header(client->easy, "postoffice-warning", 0,
+                                                 CURLH_HEADER, -1, &warning) == CURLHE_OK)
+        answer.warning = warning->value;
     answer.body = encoder_slice(&client->body);
     if (!client->is_raw || answer.status != 200)
         client->json = json_tree_read(answer.body, false, NULL);

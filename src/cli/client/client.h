@@ -52,6 +52,7 @@ struct answer {
     const json_t *json;      /* The parsed body; NULL: it is not JSON. */
     const char *error_text;  /* The text for `failure`. */
     uint64_t retry_after_ms; /* From Retry-After; 0: none. */
+    const char *warning;     /* That of an answer without a body; NULL: none. */
 };
 
 struct client_request {
@@ -67,6 +68,9 @@ struct client_request {
 };
 
 struct answer client_call(struct client *client, const struct client_request *request);
+
+/* Sends a POST with this body, which may be NULL. */
+struct answer client_post(struct client *client, const char *path, const json_t *body);
 
 /* Calls `visit` for each row of a list, page by page, until it returns false. `visit` may use the
  * client. Returns false after an error, which is reported unless `invocation` is NULL. */

@@ -19,6 +19,15 @@ void answer_print(const struct answer *answer)
     encoder_close(&escaped);
 }
 
+struct answer client_post(struct client *client, const char *path, const json_t *body)
+{
+    char *text = json_tree_text(body);
+    struct answer answer = client_call(
+        client, &(struct client_request){.method = "POST", .path = path, .body = slice_text(text)});
+    free(text);
+    return answer;
+}
+
 int client_ask(const struct invocation *invocation, const char *method, struct encoder *path,
                json_t *body, answer_show *show)
 {

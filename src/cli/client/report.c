@@ -68,14 +68,24 @@ static void add_error(struct encoder *out, const json_t *error, const struct inv
 {
     const char *field = field_of(error);
     const char *detail = json_string_value(json_object_get(error, "detail"));
-    if (field != NULL) {
+    struct encoder flag = {0};
+    if (field != NULL && field[0] != '\0') {
         size_t length = strcspn(field, "/");
-        if (flag_of_member(invocation, slice_of(field, length), out))
-            encoder_print(out, field[length] == '\0' ? " " : ": %s ", field + length);
+        if (flag_of_member(invocation, slice_of(field, length), &flag))
+            encoder_print(out, field[length] == '\0' ? "%s " : "%s: %s ", encoder_text(&flag),
+                          field + length);
         else
             encoder_print(out, "%s: ", field);
     }
+    /* A flag says null by an empty value. */
+    static const char removal[] = "removed with null";
+    const char *at = flag.length > 0 && detail != NULL ? strstr(detail, removal) : NULL;
+    if (at != NULL) {
+        encoder_print(out, "%.*sremoved with %s=", (int)(at - detail), detail, encoder_text(&flag));
+        detail = at + strlen(removal);
+    }
     add_translated(out, detail != NULL ? detail : "is refused", invocation);
+    encoder_close(&flag);
 }
 
 /* Returns whether the problem's detail only repeats its first error. */
@@ -133,6 +143,8 @@ void client_warn(const struct invocation *invocation, const struct answer *answe
 {
     size_t i;
     json_t *warning;
+    if (answer->warning != NULL)
+        print_line("postoffice: warning: ", answer->warning, "");
     json_array_foreach(json_object_get(answer->json, "warnings"), i, warning)
     {
         struct encoder line = {0};

@@ -1,6 +1,7 @@
 /* Turns flags into the body and the query of a request. */
 #include "base/setting_text.h"
 #include "path.h"
+#include "publisher_id.h"
 #include "src/cli/args/invocation.h"
 #include "src/definitions/credential.h"
 
@@ -101,6 +102,10 @@ json_t *flag_body(const struct invocation *invocation)
             if (add_credential(body, value) != 0)
                 usage_error(invocation, "--%s: nothing can be read from %s", value->flag->name,
                             setting_text_shown_path(value->text));
+        } else if (value->flag->kind == FLAG_PUBLISHER) {
+            json_object_set_new(
+                body, value->flag->name,
+                json_integer(strtoll(publisher_id_of(invocation, value->text), NULL, 10)));
         } else if (add_member(body, value) != 0) {
             usage_error(invocation, "--%s is not UTF-8", value->flag->name);
         }
@@ -117,6 +122,10 @@ void flag_query(const struct invocation *invocation, struct encoder *path)
             continue;
         char name[64];
         member_name(flag, name, sizeof name);
+        if (flag->kind == FLAG_PUBLISHER) {
+            path_query(path, name, publisher_id_of(invocation, value->text));
+            continue;
+        }
         if (flag->kind == FLAG_NUMBER) {
             char number[24];
             snprintf(number, sizeof number, "%" PRIu64, value->number);
@@ -153,6 +162,7 @@ bool flag_of_member(const struct invocation *invocation, struct slice member, st
     const char *argument = command->argument_member != NULL ? command->argument_member : "id";
     if (command->arguments == NULL || !slice_is(member, argument))
         return false;
-    encoder_bytes(out, slice_of(command->arguments, strcspn(command->arguments, " ")));
+    const char *word = command->arguments + (command->arguments[0] == '[');
+    encoder_bytes(out, slice_of(word, strcspn(word, " ]")));
     return true;
 }

@@ -46,7 +46,7 @@ int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
             begin(pool, &next);
         if (!client_pool_take(pool, &taken))
             break;
-        bool good = taken.answer.status >= 200 && taken.answer.status <= 299;
+        bool good = definitions_run_accepts(run, (int)taken.answer.status);
         if (!good && definitions_run_refused(run, taken.context, (int)taken.answer.status,
                                              taken.answer.json))
             continue;
@@ -277,6 +277,16 @@ static int apply_changes(struct definitions_run *run, struct client_pool *pool,
                                  : status;
 }
 
+static bool report_missing_topics(const struct plan *plan)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->changes[i].lacks_topic && count++ < DEFINITIONS_REPORTED_MAX)
+            fprintf(stderr, "postoffice: %s: its topic is neither in the file nor in the cluster\n",
+                    plan->changes[i].subject);
+    return count > 0;
+}
+
 static int change(struct definitions_run *run, struct client_pool *pool,
                   const struct invocation *invocation)
 {
@@ -296,7 +306,7 @@ static int change(struct definitions_run *run, struct client_pool *pool,
     if (is_dry) {
         int status = report_refusals(refusals, invocation);
         json_decref(refusals);
-        return status;
+        return report_missing_topics(plan) ? STATUS_FAILED : status;
     }
     if (plan->count == 0)
         return STATUS_DONE;

@@ -2,6 +2,9 @@
 #include "storage/model/audit.h"
 #include "src/cli/client/client.h"
 #include "src/cli/client/path.h"
+#include "src/cli/client/publisher_id.h"
+
+#include <stdio.h>
 
 static const struct grid_column columns[] = {
     {"AT", "at", VALUE_TIME, 0},
@@ -14,7 +17,18 @@ static const struct grid_column columns[] = {
 
 static int list(struct invocation *invocation)
 {
+    static const char prefix[] = "publisher/";
+    static char by_id[48];
     struct encoder path = {0};
+    for (unsigned i = 0; i < invocation->value_count; i++) {
+        struct invocation_value *value = &invocation->values[i];
+        if (strcmp(value->flag->name, "subject") != 0 ||
+            strncmp(value->text, prefix, strlen(prefix)) != 0)
+            continue;
+        snprintf(by_id, sizeof by_id, "%s%s", prefix,
+                 publisher_id_of(invocation, value->text + strlen(prefix)));
+        value->text = by_id;
+    }
     path_add(&path, "/api/audit", NULL, NULL);
     return client_list(invocation, &path, columns, "no change matches");
 }

@@ -80,8 +80,43 @@ static const struct subcommand command_add = {
     .run = add,
 };
 
+/* The node refuses the removal of one that is no member, so that needs no question. */
+static bool confirm_removal(const struct invocation *invocation)
+{
+    struct client *client = client_new(invocation);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = "/api/cluster"});
+    const json_t *member, *all = json_below(answer.json, "data.members");
+    long long id = strtoll(argument_at(invocation, 0), NULL, 10);
+    bool agreed = answer.status == 200;
+    size_t i;
+    if (!agreed)
+        client_report(client, invocation, &answer);
+    json_array_foreach(all, i, member)
+    {
+        if (json_count_of(member, "id") == id)
+            agreed =
+                outcome_confirm("Remove node %lld (%s, %s)? That leaves %zu of %zu members, and it "
+                                "must join anew to take part again.",
+                                id, json_text_of(member, "raft"), json_text_of(member, "state"),
+                                json_array_size(all) - 1, json_array_size(all));
+    }
+    client_free(client);
+    return agreed;
+}
+
+static const struct flag remove_flags[] = {
+    {.name = "force", .kind = FLAG_SWITCH, .help = "do not ask first"},
+    {.name = NULL},
+};
+
 static int take_out(struct invocation *invocation)
 {
+    if (outcome_is_interactive() && !flag_given(invocation, "force") &&
+        !confirm_removal(invocation)) {
+        fputs("nothing was removed\n", stderr);
+        return STATUS_FAILED;
+    }
     struct encoder path = path_of("/api/cluster/members/", argument_at(invocation, 0));
     return client_ask(invocation, "DELETE", &path, NULL, show_members);
 }
@@ -90,7 +125,8 @@ static const struct subcommand command_remove = {
     .name = "remove",
     .summary = "remove a member",
     .detail = "The cluster continues without it. The removed node says so in its log and stops "
-              "taking part.",
+              "taking part. On a terminal you are asked first.",
+    .flags = remove_flags,
     .arguments = "ID",
     .example = "postoffice cluster remove 3",
     .uses_api = true,

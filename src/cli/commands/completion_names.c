@@ -54,12 +54,22 @@ const struct subcommand command_completion_topics = {
     .run = run_topics,
 };
 
-static void add_publisher(struct encoder *line, const json_t *publisher)
+static void add_described(struct encoder *line, const json_t *publisher, const char *member)
 {
-    encoder_print(line, "%lld\t", json_count_of(publisher, "id"));
+    value_format(line, VALUE_WORD, json_object_get(publisher, member));
+    encoder_u8(line, '\t');
     terminal_escape(line, slice_text(json_text_of(publisher, "topic")));
     encoder_print(line, " to ");
     terminal_escape(line, slice_text(json_text_of(publisher, "target")));
+}
+
+static void add_publisher(struct encoder *line, const json_t *publisher)
+{
+    add_described(line, publisher, "id");
+    if (json_is_string(json_object_get(publisher, "name"))) {
+        encoder_u8(line, '\n');
+        add_described(line, publisher, "name");
+    }
 }
 
 static int run_publishers(struct invocation *invocation)
@@ -69,7 +79,7 @@ static int run_publishers(struct invocation *invocation)
 
 const struct subcommand command_completion_publishers = {
     .name = "publishers",
-    .summary = "print the ids of publishers, as completions offer them",
+    .summary = "print the ids and names of publishers, as completions offer them",
     .example = "postoffice completion publishers",
     .uses_api = true,
     .run = run_publishers,

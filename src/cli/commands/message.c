@@ -1,6 +1,7 @@
 /* `postoffice message` and `explain` show one message and its deliveries. */
 #include "base/json_scan.h"
 #include "src/cli/client/client.h"
+#include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
 #include "src/cli/term/terminal.h"
 
@@ -37,7 +38,7 @@ static const struct grid_column delivery_columns[] = {
     {"PROCESSED (UTC)", "processed_at", VALUE_TIME, 2},
     {"NEXT (UTC)", "next_attempt_at", VALUE_TIME, 4},
     {"LAST ERROR", "last_error.text", VALUE_TEXT, 1},
-    {"TARGET", "target", VALUE_NAME, 5},
+    {"TARGET", "target", VALUE_TARGET, 0},
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
@@ -204,28 +205,65 @@ static const struct subcommand command_show = {
 /* ---- retry, discard ---- */
 
 /* Prints one line on a terminal. Scripts get the output of `show'. */
-static void show_decision(struct slice body, const char *done)
+static void show_discarded(struct slice body)
 {
     struct slice id = member_of(member_of(body, "data"), "id");
     if (terminal_is_output())
-        printf("message %.*s %s\n", (int)id.length, (const char *)id.data, done);
+        printf("message %.*s is discarded\n", (int)id.length, (const char *)id.data);
     else
         show_message(body);
 }
 
-static void show_retried(struct slice body)
+/* The answer to a retry has all deliveries, and a fast one may have ended again by then. */
+static bool was_retried(const json_t *before, const json_t *after)
 {
-    show_decision(body, "is sent again now; `postoffice explain' shows the result");
+    const char *state = json_text_of(before, "state");
+    return strcmp(state, "pending") != 0 &&
+           (strcmp(state, "retrying") == 0 || strcmp(state, json_text_of(after, "state")) != 0 ||
+            json_count_of(before, "attempts") != json_count_of(after, "attempts"));
 }
 
-static void show_discarded(struct slice body)
+static void print_retried(const json_t *before, const json_t *after, long long named)
 {
-    show_decision(body, "is discarded");
+    const json_t *old, *new;
+    size_t i, k, count = 0;
+    json_array_foreach(json_object_get(after, "deliveries"), i, new)
+    {
+        long long id = json_count_of(new, "publisher");
+        bool retried = id == named;
+        json_array_foreach(json_object_get(before, "deliveries"), k, old) retried |=
+            named == 0 && json_count_of(old, "publisher") == id && was_retried(old, new);
+        if (retried)
+            outcome_print(NULL, "message %lld is sent again to %s (publisher %lld)",
+                          json_count_of(after, "id"), json_text_of(new, "target"), id);
+        count += retried;
+    }
+    if (count == 0)
+        outcome_print(NULL, "message %lld is sent again", json_count_of(after, "id"));
 }
 
 static int retry(struct invocation *invocation)
 {
-    return ask(invocation, "POST", "/retry", show_retried);
+    if (!terminal_is_output() || flag_given(invocation, "json"))
+        return ask(invocation, "POST", "/retry", show_message);
+    json_t *body = flag_body(invocation);
+    struct encoder path = path_of(invocation, NULL);
+    struct client *client = client_new(invocation);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(&path)});
+    json_t *before = json_incref(json_object_get(answer.json, "data"));
+    encoder_print(&path, "/retry");
+    answer = client_post(client, encoder_text(&path), body);
+    if (answer.status == 200)
+        print_retried(before, json_object_get(answer.json, "data"),
+                      json_count_of(body, "publisher"));
+    else
+        client_report(client, invocation, &answer);
+    json_decref(before);
+    json_decref(body);
+    client_free(client);
+    encoder_close(&path);
+    return answer.status == 200 ? STATUS_DONE : STATUS_FAILED;
 }
 
 static int discard(struct invocation *invocation)
@@ -236,7 +274,7 @@ static int discard(struct invocation *invocation)
 static const struct flag decision_flags[] = {
     {.name = "publisher",
      .letter = 'p',
-     .kind = FLAG_NUMBER,
+     .kind = FLAG_PUBLISHER,
      .value = "ID",
      .place = PLACE_BODY,
      .help = "only for this publisher (default: all)"},
@@ -246,6 +284,8 @@ static const struct flag decision_flags[] = {
 static const struct subcommand command_retry = {
     .name = "retry",
     .summary = "send a dead, ambiguous or waiting message now",
+    .detail = "A discarded delivery is sent only if --publisher names it, or if the message has no "
+              "other to retry.",
     .arguments = "ID",
     .flags = decision_flags,
     .example = "postoffice message retry 42 --publisher 3",
@@ -338,7 +378,7 @@ static int explain(struct invocation *invocation)
 static const struct flag explain_flags[] = {
     {.name = "publisher",
      .letter = 'p',
-     .kind = FLAG_NUMBER,
+     .kind = FLAG_PUBLISHER,
      .value = "ID",
      .place = PLACE_QUERY,
      .help = "explain the delivery of this publisher in detail; without it, one line for each "

@@ -39,7 +39,7 @@ static int run(struct invocation *invocation)
 static const struct flag flags[] = {
     {.name = "publisher",
      .letter = 'p',
-     .kind = FLAG_NUMBER,
+     .kind = FLAG_PUBLISHER,
      .value = "ID",
      .place = PLACE_QUERY,
      .required = true,

@@ -6,22 +6,30 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* One pass over the selected messages. */
 struct count {
+    const struct invocation *invocation;
+    struct client *client;
+    const char *action; /* It ends the path of a topic. */
+    bool dry_run;
     long long messages;
-    bool complete;
+    bool partial; /* A dry run has run out of time. */
+    bool failed;
 };
 
-/* Sends one request, and adds its messages. `action` ends the path of a topic. */
-static bool ask(const struct invocation *invocation, struct client *client, const char *action,
-                bool dry_run, struct count *count)
+/* Sends one request, and adds its messages. Returns whether more are left. */
+static bool ask(struct count *count, const char *topic)
 {
+    const struct invocation *invocation = count->invocation;
+    struct client *client = count->client;
+    bool dry_run = count->dry_run;
     const char *id = argument_at(invocation, 0);
     struct encoder path = {0};
     json_t *body = flag_body(invocation);
     if (id != NULL) {
         path_add(&path, "/api/messages/", id, dry_run ? "?dry_run=true" : NULL);
     } else {
-        path_add(&path, "/api/topics/", flag_text(invocation, "topic"), action);
+        path_add(&path, "/api/topics/", topic, count->action);
         json_object_set_new(body, "dry_run", json_boolean(dry_run));
     }
     char *text = json_tree_text(body);
@@ -31,32 +39,59 @@ static bool ask(const struct invocation *invocation, struct client *client, cons
                                                      .body = slice_text(id != NULL ? "" : text)});
     const json_t *data = json_object_get(answer.json, "data");
     count->messages += json_count_of(data, "messages");
-    count->complete = !json_is_false(json_object_get(data, "complete"));
-    if (answer.status != 200)
+    count->failed = answer.status != 200;
+    if (count->failed)
         client_report(client, invocation, &answer);
     free(text);
     json_decref(body);
     encoder_close(&path);
-    return answer.status == 200;
+    return !count->failed && json_is_false(json_object_get(data, "complete"));
 }
 
-/* Repeats the request until it is complete, and prints the sum. */
+/* Repeats the request until it is complete. */
+static bool pass_topic(struct count *count, const char *topic)
+{
+    bool more;
+    do
+        more = ask(count, topic);
+    while (more && !count->dry_run);
+    count->partial |= more;
+    return !count->failed;
+}
+
+static bool pass_row(void *count, const json_t *topic)
+{
+    return pass_topic(count, json_text_of(topic, "name"));
+}
+
+static bool is_of_all_topics(const struct invocation *invocation)
+{
+    return argument_at(invocation, 0) == NULL && !flag_given(invocation, "topic");
+}
+
+static bool pass(struct count *count)
+{
+    if (!is_of_all_topics(count->invocation))
+        return pass_topic(count, flag_text(count->invocation, "topic"));
+    return client_each_row(count->client, count->invocation, "/api/topics", pass_row, count) &&
+           !count->failed;
+}
+
 static int carry_out(const struct invocation *invocation, struct client *client, const char *action,
                      const char *done)
 {
     bool dry_run = flag_given(invocation, "dry-run");
-    struct count count = {0};
-    do {
-        if (!ask(invocation, client, action, dry_run, &count))
-            return STATUS_FAILED;
-    } while (!count.complete && !dry_run);
+    struct count count = {
+        .invocation = invocation, .client = client, .action = action, .dry_run = dry_run};
+    if (!pass(&count))
+        return STATUS_FAILED;
     bool one = count.messages == 1;
     const char *verb = one ? "is" : "are";
     if (flag_given(invocation, "json"))
         printf("{\"data\":{\"messages\":%lld,\"complete\":%s}}\n", count.messages,
-               count.complete ? "true" : "false");
+               count.partial ? "false" : "true");
     else
-        printf("%s%lld message%s %s %s\n", count.complete ? "" : "at least ", count.messages,
+        printf("%s%lld message%s %s %s\n", count.partial ? "at least " : "", count.messages,
                one ? "" : "s", dry_run ? "would be" : verb, done);
     return STATUS_DONE;
 }
@@ -111,15 +146,17 @@ const struct subcommand command_message_cancel = {
 
 static bool confirm(const struct invocation *invocation, struct client *client)
 {
-    struct count count = {0};
+    struct count count = {
+        .invocation = invocation, .client = client, .action = "/erase", .dry_run = true};
     if (flag_given(invocation, "force") || flag_given(invocation, "dry-run") ||
         !outcome_is_interactive())
         return true;
-    if (!ask(invocation, client, "/erase", true, &count))
+    if (!pass(&count))
         return false;
-    if (outcome_confirm("Erase %s%lld message%s? This cannot be undone.",
-                        count.complete ? "" : "at least ", count.messages,
-                        count.messages == 1 ? "" : "s"))
+    if (outcome_confirm("Erase %s%lld message%s%s? This cannot be undone.",
+                        count.partial ? "at least " : "", count.messages,
+                        count.messages == 1 ? "" : "s",
+                        is_of_all_topics(invocation) ? " in all topics" : ""))
         return true;
     fputs("nothing was erased\n", stderr);
     return false;
@@ -129,11 +166,11 @@ static int erase(struct invocation *invocation)
 {
     bool by_key = flag_given(invocation, "topic") || flag_given(invocation, "key");
     if (by_key == (argument_at(invocation, 0) != NULL))
-        usage_error(invocation, "give either ID, or --topic and --key");
-    if (by_key) {
+        usage_error(invocation, "give either ID, or --key with or without --topic");
+    if (flag_given(invocation, "topic"))
         require(invocation, "topic");
+    if (by_key)
         require(invocation, "key");
-    }
     struct client *client = client_new(invocation);
     int status = confirm(invocation, client) ? carry_out(invocation, client, "/erase", "erased")
                                              : STATUS_FAILED;
@@ -150,7 +187,8 @@ static const struct flag erase_flags[] = {
 const struct subcommand command_message_erase = {
     .name = "erase",
     .summary = "erase one message, or all messages of a key, for good",
-    .detail = "They are never again shown, sent or backed up. Their bytes may stay in a member's "
+    .detail = "Without --topic, the key is erased in all topics. The messages are never again "
+              "shown, sent or backed up. Their bytes may stay in a member's "
               "files until `postoffice compact'. On a terminal you are asked first.",
     .arguments = "[ID]",
     .flags = erase_flags,

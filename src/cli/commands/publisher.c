@@ -4,6 +4,8 @@
 #include "src/cli/client/client.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
+#include "src/cli/client/publisher_id.h"
+#include "src/cli/term/terminal.h"
 
 #include <stdio.h>
 
@@ -12,36 +14,41 @@ const char list_publishers_command[] = "postoffice publisher list";
 struct encoder publisher_path(const struct invocation *invocation, const char *after)
 {
     struct encoder path = {0};
-    path_add(&path, "/api/publishers/", argument_at(invocation, 0), after);
+    path_add(&path, "/api/publishers/", publisher_id_of(invocation, argument_at(invocation, 0)),
+             after);
     return path;
 }
 
 /* ---- list, show ---- */
 
-/* Scripts read columns by position, so add new ones just before the last. */
+/* clang-format off */
+#define COLUMNS \
+    {"TOPIC", "topic", VALUE_NAME, 2}, \
+    {"TARGET", "target", VALUE_TARGET, 0}, \
+    {"STATE", "state", VALUE_STATE, 0}, \
+    {"BACKLOG", "backlog", VALUE_NUMBER, 0}, \
+    {"OLDEST", "oldest_undelivered_at", VALUE_AGE, 3}, \
+    {"DEAD", "dead", VALUE_NUMBER, 4}, \
+    {"RATE/S", "rate_per_second", VALUE_NUMBER, 6}, \
+    {"RETRYING", "retrying", VALUE_NUMBER, 7}, \
+    {"IN/S", "published_per_second", VALUE_NUMBER, 8}, \
+    {"LATENCY MS", "latency_ms", VALUE_NUMBER, 9}, \
+    {"LAST ERROR", "last_error.text", VALUE_TEXT, 5}, \
+    {NULL, NULL, VALUE_TEXT, 0}
+/* clang-format on */
+
+/* Scripts read columns by position, and the last one has spaces. So a pipe gets no new ones. */
+static const struct grid_column piped_columns[] = {{"ID", "id", VALUE_WORD, 0}, COLUMNS};
 static const struct grid_column columns[] = {
-    {"ID", "id", VALUE_WORD, 0},
-    {"TOPIC", "topic", VALUE_NAME, 1},
-    {"TARGET", "target", VALUE_NAME, 0},
-    {"STATE", "state", VALUE_STATE, 0},
-    {"BACKLOG", "backlog", VALUE_NUMBER, 0},
-    {"OLDEST", "oldest_undelivered_at", VALUE_AGE, 3},
-    {"DEAD", "dead", VALUE_NUMBER, 4},
-    {"RATE/S", "rate_per_second", VALUE_NUMBER, 6},
-    {"RETRYING", "retrying", VALUE_NUMBER, 7},
-    {"IN/S", "published_per_second", VALUE_NUMBER, 8},
-    {"LATENCY MS", "latency_ms", VALUE_NUMBER, 9},
-    {"LAST ERROR", "last_error.text", VALUE_TEXT, 5},
-    {NULL, NULL, VALUE_TEXT, 0},
-};
+    {"ID", "id", VALUE_WORD, 0}, {"NAME", "name", VALUE_NAME, 1}, COLUMNS};
 
 static int list(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/publishers", NULL, NULL);
     bool filtered = flag_given(invocation, "topic") || flag_given(invocation, "state") ||
-                    flag_given(invocation, "q");
-    return client_list(invocation, &path, columns,
+                    flag_given(invocation, "q") || flag_given(invocation, "host");
+    return client_list(invocation, &path, terminal_is_output() ? columns : piped_columns,
                        filtered
                            ? "no publisher matches"
                            : "there are no publishers: `postoffice publisher create' makes one");
@@ -67,7 +74,13 @@ static const struct flag filter_flags[] = {
      .kind = FLAG_TEXT,
      .value = "TEXT",
      .place = PLACE_QUERY,
-     .help = "this text is part of the topic, target or description"},
+     .help = "this text is part of the name, topic, target or description"},
+    {.name = "host",
+     .since = 6,
+     .kind = FLAG_TEXT,
+     .value = "HOST",
+     .place = PLACE_QUERY,
+     .help = "publishers that send to this host"},
     {.name = "sort",
      .kind = FLAG_CHOICE,
      .value = "id|oldest_undelivered_at|backlog|dead",
@@ -105,39 +118,7 @@ static const struct subcommand command_show = {
     .run = show,
 };
 
-/* ---- pause, rotate-secret ---- */
-
-static void show_paused(const struct invocation *invocation, const json_t *data)
-{
-    outcome_print(data, "publisher %s is paused; %lld messages wait for it",
-                  argument_at(invocation, 0), json_count_of(data, "backlog"));
-}
-
-static int pause_it(struct invocation *invocation)
-{
-    struct encoder path = publisher_path(invocation, "/pause");
-    return client_ask(invocation, "POST", &path, flag_body(invocation), show_paused);
-}
-
-static const struct flag pause_flags[] = {
-    {.name = "reason",
-     .kind = FLAG_TEXT,
-     .value = "TEXT",
-     .place = PLACE_BODY,
-     .help = "reason for the pause, shown with the publisher"},
-    {.name = NULL},
-};
-
-static const struct subcommand command_pause = {
-    .name = "pause",
-    .summary = "hold a publisher's messages until it is resumed",
-    .arguments = "ID",
-    .flags = pause_flags,
-    .example = "postoffice publisher pause 3 --reason 'release of the shop'",
-    .uses_api = true,
-    .list_command = list_publishers_command,
-    .run = pause_it,
-};
+/* ---- rotate-secret ---- */
 
 static void show_secret(const struct invocation *invocation, const json_t *data)
 {
@@ -170,7 +151,7 @@ static const struct subcommand *const children[] = {&command_list,
                                                     &command_publisher_errors,
                                                     &command_publisher_create,
                                                     &command_publisher_change,
-                                                    &command_pause,
+                                                    &command_publisher_pause,
                                                     &command_publisher_resume,
                                                     &command_publisher_test,
                                                     &command_rotate,
@@ -180,6 +161,6 @@ static const struct subcommand *const children[] = {&command_list,
 
 const struct subcommand command_publisher = {
     .name = "publisher",
-    .summary = "list and change publishers",
+    .summary = "list and change publishers, by their id or name",
     .children = children,
 };

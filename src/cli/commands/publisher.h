@@ -2,7 +2,7 @@
 #ifndef POSTOFFICE_CLI_PUBLISHER_H
 #define POSTOFFICE_CLI_PUBLISHER_H
 
-#include "src/cli/args/invocation.h"
+#include "src/cli/client/client.h"
 
 /* The flags that `create` and `change` share. */
 extern const struct flag publisher_flags[];
@@ -10,6 +10,13 @@ extern const char list_publishers_command[];
 
 /* Returns /api/publishers/ID followed by `after`, which may be NULL. */
 struct encoder publisher_path(const struct invocation *invocation, const char *after);
+/* publisher_host.c. The flag --host, in place of the argument. */
+extern const struct flag host_flag[];
+/* Returns whether --host is given. Exits with a usage error unless either it or the argument is. */
+bool publisher_host_is_given(const struct invocation *invocation);
+/* Returns the publishers of that host as an array, or NULL after it has reported why there are
+ * none. */
+json_t *publishers_of_host(const struct invocation *invocation, struct client *client);
 /* Prints a publisher; a callback for client_ask(). */
 void publisher_show(const struct invocation *invocation, const json_t *data);
 /* Returns a new object with the options that differ from their defaults, but for the target. */
@@ -20,6 +27,7 @@ extern const struct subcommand command_publisher_change;
 extern const struct subcommand command_publisher_delete;
 extern const struct subcommand command_publisher_discard;
 extern const struct subcommand command_publisher_errors;
+extern const struct subcommand command_publisher_pause;
 extern const struct subcommand command_publisher_resume;
 extern const struct subcommand command_publisher_test;
 

@@ -66,6 +66,7 @@ static int delete_carefully(const struct invocation *invocation, struct client *
         client_report(client, invocation, &answer);
     else if (!flag_given(invocation, "json"))
         show_deleted(invocation, NULL);
+    client_warn(invocation, &answer);
     return answer.status == 204 ? STATUS_DONE : STATUS_FAILED;
 }
 

@@ -3,6 +3,7 @@
 #include "replay.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
+#include "src/cli/client/publisher_id.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,10 +17,7 @@ static struct answer ask(struct client *client, const char *path, const json_t *
     json_t *body = json_deep_copy(filters);
     json_object_set_new(body, "action", json_string("discard"));
     json_object_set_new(body, "dry_run", json_boolean(dry_run));
-    char *text = json_tree_text(body);
-    struct answer answer = client_call(
-        client, &(struct client_request){.method = "POST", .path = path, .body = slice_text(text)});
-    free(text);
+    struct answer answer = client_post(client, path, body);
     json_decref(body);
     return answer;
 }
@@ -102,10 +100,10 @@ static void tell_scheduled(const struct invocation *invocation, struct client *c
     const char *key = flag_text(invocation, "key");
     const char *text = flag_text(invocation, "q");
     path_add(&path, "/api/messages?state=scheduled&deliveries=1&limit=100", NULL, NULL);
-    path_query(&path, "publisher", argument_at(invocation, 0));
-    if (key != NULL && key[0] != '\0')
+    path_query(&path, "publisher", publisher_id_of(invocation, argument_at(invocation, 0)));
+    if (key != NULL)
         path_query(&path, "key", key);
-    if (text != NULL && text[0] != '\0')
+    if (text != NULL)
         path_query(&path, "q", text);
     struct answer answer =
         client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(&path)});
@@ -121,11 +119,21 @@ static void tell_scheduled(const struct invocation *invocation, struct client *c
     encoder_close(&path);
 }
 
+static void show_counted(const struct invocation *invocation, const json_t *data)
+{
+    (void)invocation;
+    replay_print_count(data, true);
+}
+
 static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, "/replay");
-    struct client *client = client_new(invocation);
     json_t *body = flag_body(invocation);
+    if (flag_given(invocation, "dry-run")) {
+        json_object_set_new(body, "action", json_string("discard"));
+        return client_ask(invocation, "POST", &path, body, show_counted);
+    }
+    struct client *client = client_new(invocation);
     int status = STATUS_CONTINUE;
     if (!flag_given(invocation, "force"))
         status = discard_ask(invocation, client, encoder_text(&path), body);
@@ -142,6 +150,10 @@ static int run(struct invocation *invocation)
 static const struct flag flags[] = {
     {.include = replay_filters},
     {.name = "force", .kind = FLAG_SWITCH, .help = "do not count or ask first"},
+    {.name = "dry-run",
+     .kind = FLAG_SWITCH,
+     .place = PLACE_BODY,
+     .help = "count them, show some, and change nothing"},
     {.name = NULL},
 };
 

@@ -3,8 +3,10 @@
 #include "src/cli/client/creation.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
+#include "src/cli/term/terminal.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 /* ---- create ---- */
 
@@ -134,13 +136,54 @@ static void show_changed(const struct invocation *invocation, const json_t *data
     encoder_close(&changes);
 }
 
+static bool has_header(json_t *headers, const char *wanted)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(headers, name, value)
+    {
+        if (strcasecmp(name, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Appends a warning for each stored header that the new ones lack: nobody can read its value back. */
+static void note_lost_headers(const struct invocation *invocation, const char *path,
+                              json_t *headers, struct encoder *out)
+{
+    struct client *client = client_new(invocation);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = path});
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_below(answer.json, "data.headers"), name, value)
+    {
+        if (has_header(headers, name))
+            continue;
+        encoder_print(out, "postoffice: warning: ");
+        terminal_escape(out, slice_text(name));
+        encoder_print(out,
+                      " was removed: --header replaces all headers, and 'NAME=***' keeps one\n");
+    }
+    client_free(client);
+}
+
 static int change(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, NULL);
     json_t *body = flag_body(invocation);
     if (json_object_size(body) == 0)
         usage_error(invocation, "nothing to change: give a flag");
-    return client_ask(invocation, "PATCH", &path, body, show_changed);
+    struct encoder warnings = {0};
+    json_t *headers = json_object_get(body, "headers");
+    if (json_is_object(headers))
+        note_lost_headers(invocation, encoder_text(&path), headers, &warnings);
+    int status = client_ask(invocation, "PATCH", &path, body, show_changed);
+    if (status == STATUS_DONE)
+        fputs(encoder_text(&warnings), stderr);
+    encoder_close(&warnings);
+    return status;
 }
 
 static const struct flag change_flags[] = {
@@ -156,7 +199,8 @@ static const struct flag change_flags[] = {
 const struct subcommand command_publisher_change = {
     .name = "change",
     .summary = "change options of a publisher",
-    .detail = "It applies at once, also to waiting messages. An empty value restores the default.",
+    .detail = "It applies at once, also to waiting messages. An empty value restores the default. "
+              "--header replaces all headers: 'NAME=***' keeps one with its value.",
     .arguments = "ID",
     .flags = change_flags,
     .example = "postoffice publisher change 3 --max-in-flight 64 --filter=",

@@ -2,6 +2,11 @@
 #include "publisher.h"
 
 const struct flag publisher_flags[] = {
+    {.name = "name",
+     .kind = FLAG_TEXT,
+     .value = "NAME",
+     .place = PLACE_BODY,
+     .help = "a unique name, which commands take in place of the id"},
     {.name = "target-is-secret",
      .since = 4,
      .kind = FLAG_BOOLEAN,

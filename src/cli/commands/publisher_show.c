@@ -70,8 +70,8 @@ static void print_group(const char *title, json_t *members)
 
 static void print_groups(const json_t *publisher)
 {
-    static const char *const identity[] = {"id",         "topic",      "target", "type",
-                                           "created_at", "updated_at", NULL};
+    static const char *const identity[] = {"id",   "name",       "topic",      "target", "host",
+                                           "type", "created_at", "updated_at", NULL};
     static const char *const counts[] = {"backlog",   "oldest_undelivered_at",
                                          "in_flight", "retrying",
                                          "parked",    "scheduled",

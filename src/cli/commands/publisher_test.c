@@ -20,6 +20,26 @@ static void report_failure(const struct invocation *invocation, const json_t *te
     encoder_close(&reason);
 }
 
+/* Prints "200 from chat.example in 33 ms: {}". */
+static void print_line(const json_t *publisher, const json_t *test)
+{
+    const json_t *host = json_object_get(publisher, "host");
+    const json_t *response = json_object_get(test, "response");
+    struct encoder line = {0};
+    if (json_count_of(test, "status") != 0)
+        encoder_print(&line, "%lld from ", json_count_of(test, "status"));
+    else
+        encoder_print(&line, "no answer from ");
+    value_format(&line, VALUE_TARGET, host != NULL ? host : json_object_get(publisher, "target"));
+    encoder_print(&line, " in %lld ms", json_count_of(test, "duration_ms"));
+    if (json_string_length(response) > 0) {
+        encoder_print(&line, ": ");
+        value_format(&line, VALUE_TEXT, response);
+    }
+    puts(encoder_text(&line));
+    encoder_close(&line);
+}
+
 /* Builds the request's body. The payload goes into it byte for byte. */
 static struct encoder make_body(const struct invocation *invocation)
 {
@@ -52,6 +72,8 @@ static int run(struct invocation *invocation)
         client_report(client, invocation, &answer);
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
+    else if (terminal_is_output())
+        print_line(json_object_get(answer.json, "data"), test);
     else
         details_print(test, NULL);
     (void)output_flush();

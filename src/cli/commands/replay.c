@@ -1,6 +1,6 @@
 /* `postoffice replay` sends settled messages again. */
 #include "replay.h"
-#include "search.h"
+#include "publisher.h"
 #include "src/cli/client/client.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
@@ -21,88 +21,6 @@ static void show_replay(const struct invocation *invocation, const json_t *data)
     (void)invocation;
     details_print(data, NULL);
 }
-
-/* ---- start ---- */
-
-static void show_started(const struct invocation *invocation, const json_t *data)
-{
-    if (json_count_of(data, "outside_filter") > 0)
-        fprintf(stderr,
-                "warning: the publisher's filter excludes %lld of the messages; --apply-filter "
-                "leaves them out\n",
-                json_count_of(data, "outside_filter"));
-    if (!flag_given(invocation, "dry-run")) {
-        outcome_print(data, "replay %lld has started", json_count_of(data, "id"));
-        fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n", json_count_of(data, "id"));
-        return;
-    }
-    const json_t *sample = json_object_get(data, "sample");
-    const char *action = flag_text(invocation, "action");
-    bool discards = action != NULL && strcmp(action, "discard") == 0;
-    printf("%s%lld message%s would be %s\n",
-           json_is_false(json_object_get(data, "complete")) ? "at least " : "",
-           json_count_of(data, "matched"),
-           json_count_of(data, "matched") == 1 && terminal_is_output() ? "" : "s",
-           discards ? "discarded" : "sent again");
-    if (json_array_size(sample) > 0) {
-        puts("\nsome of them:");
-        grid_print(message_columns, sample);
-    }
-}
-
-static int start(struct invocation *invocation)
-{
-    struct encoder path = {0};
-    const char *action = flag_text(invocation, "action");
-    bool discards = action != NULL && strcmp(action, "discard") == 0;
-    path_add(&path, "/api/publishers/", argument_at(invocation, 0), "/replay");
-    json_t *body = flag_body(invocation);
-    if (discards && !flag_given(invocation, "dry-run") && outcome_is_interactive()) {
-        struct client *client = client_new(invocation);
-        int status = discard_ask(invocation, client, encoder_text(&path), body);
-        client_free(client);
-        if (status != STATUS_CONTINUE) {
-            json_decref(body);
-            encoder_close(&path);
-            return status;
-        }
-    }
-    return client_ask(invocation, "POST", &path, body, show_started);
-}
-
-static const struct flag start_flags[] = {
-    {.name = "action",
-     .kind = FLAG_CHOICE,
-     .value = "send|discard",
-     .place = PLACE_BODY,
-     .help = "send: send finished messages again (default). discard: discard undelivered messages"},
-    {.include = replay_filters},
-    {.name = "apply-filter",
-     .since = 5,
-     .kind = FLAG_SWITCH,
-     .place = PLACE_BODY,
-     .help = "with --state filtered: leave out what the publisher's present filter excludes, as "
-             "all other replays do"},
-    {.name = "dry-run",
-     .kind = FLAG_SWITCH,
-     .place = PLACE_BODY,
-     .help = "count them, show some, and change nothing"},
-    {.name = NULL},
-};
-
-static const struct subcommand command_start = {
-    .name = "start",
-    .summary = "send a publisher's finished messages again, or discard others",
-    .detail = "A message must match all filters. --dry-run shows how many do.",
-    .arguments = "PUBLISHER",
-    .flags = start_flags,
-    .example = "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
-               "postoffice replay start 3 --state dead\n"
-               "postoffice replay start 3 --state filtered --apply-filter",
-    .uses_api = true,
-    .list_command = "postoffice publisher list",
-    .run = start,
-};
 
 /* ---- list, show, watch, cancel ---- */
 
@@ -130,7 +48,7 @@ static int list(struct invocation *invocation)
 static const struct flag filter_flags[] = {
     {.name = "publisher",
      .letter = 'p',
-     .kind = FLAG_NUMBER,
+     .kind = FLAG_PUBLISHER,
      .value = "ID",
      .place = PLACE_QUERY,
      .help = "replays of this publisher"},
@@ -170,6 +88,19 @@ static const struct subcommand command_show = {
     .run = show,
 };
 
+static void show_end(const json_t *data)
+{
+    static const char *const results[] = {"delivered", "dead", "ambiguous", "discarded"};
+    struct encoder counts = {0};
+    for (size_t i = 0; i < sizeof results / sizeof *results; i++)
+        if (i < 2 || json_count_of(data, results[i]) > 0)
+            encoder_print(&counts, "%s%lld %s", i > 0 ? ", " : "", json_count_of(data, results[i]),
+                          results[i]);
+    outcome_print(data, "replay %lld is %s: %s", json_count_of(data, "id"),
+                  json_text_of(data, "state"), encoder_text(&counts));
+    encoder_close(&counts);
+}
+
 static int watch(struct invocation *invocation)
 {
     struct encoder path = path_of(argument_at(invocation, 0));
@@ -180,7 +111,7 @@ static int watch(struct invocation *invocation)
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else
-        details_print(json_object_get(answer.json, "data"), NULL);
+        show_end(json_object_get(answer.json, "data"));
     int status = answer.status == 200 ? STATUS_DONE : STATUS_FAILED;
     client_free(client);
     encoder_close(&path);
@@ -199,28 +130,88 @@ static const struct subcommand command_watch = {
 
 static void show_cancelled(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "replay %s is cancelled; %lld messages were done",
-                  argument_at(invocation, 0), json_count_of(data, "done"));
+    long long id = json_count_of(data, "id"), done = json_count_of(data, "done");
+    (void)invocation;
+    if (strcmp(json_text_of(data, "state"), "cancelled") != 0)
+        show_end(data);
+    else if (strcmp(json_text_of(data, "action"), "discard") == 0)
+        outcome_print(data,
+                      "replay %lld is cancelled: %lld were discarded, the rest stay as they were",
+                      id, done);
+    else
+        outcome_print(data,
+                      "replay %lld is cancelled: %lld were sent, %lld are still queued, the rest "
+                      "stay as they were",
+                      id, done, json_count_of(data, "matched") - done);
 }
+
+struct cancellation {
+    const struct invocation *invocation;
+    json_t *publishers;
+    int status;
+};
+
+static bool cancel_if_of_host(void *context, const json_t *replay)
+{
+    struct cancellation *all = context;
+    for (size_t i = 0; i < json_array_size(all->publishers); i++) {
+        struct encoder path = {0};
+        if (json_count_of(json_array_get(all->publishers, i), "id") !=
+            json_count_of(replay, "publisher"))
+            continue;
+        encoder_print(&path, "/api/replays/%lld", json_count_of(replay, "id"));
+        if (client_ask(all->invocation, "DELETE", &path, NULL, show_cancelled) != STATUS_DONE)
+            all->status = STATUS_FAILED;
+    }
+    return true;
+}
+
+static int cancel_host(const struct invocation *invocation)
+{
+    struct client *client = client_new(invocation);
+    struct cancellation all = {.invocation = invocation,
+                               .publishers = publishers_of_host(invocation, client)};
+    if (all.publishers == NULL ||
+        !client_each_row(client, invocation, "/api/replays?state=running", cancel_if_of_host, &all))
+        all.status = STATUS_FAILED;
+    json_decref(all.publishers);
+    client_free(client);
+    return all.status;
+}
+
+static const struct flag cancel_flags[] = {
+    {.name = "host",
+     .since = 6,
+     .kind = FLAG_TEXT,
+     .value = "HOST",
+     .selects = true,
+     .help = "instead of ID: the running replays of all publishers that send to this host"},
+    {.name = NULL},
+};
 
 static int cancel(struct invocation *invocation)
 {
+    if (flag_given(invocation, "host") == (argument_at(invocation, 0) != NULL))
+        usage_error(invocation, "name either one replay or --host HOST");
+    if (flag_given(invocation, "host"))
+        return cancel_host(invocation);
     struct encoder path = path_of(argument_at(invocation, 0));
     return client_ask(invocation, "DELETE", &path, NULL, show_cancelled);
 }
 
 static const struct subcommand command_cancel = {
     .name = "cancel",
-    .summary = "cancel a replay; messages that it has already matched are still sent",
-    .arguments = "ID",
+    .summary = "cancel a replay; up to 1000 messages that it has queued are still sent",
+    .arguments = "[ID]",
+    .flags = cancel_flags,
     .example = "postoffice replay cancel 5",
     .uses_api = true,
     .list_command = "postoffice replay list",
     .run = cancel,
 };
 
-static const struct subcommand *const children[] = {&command_start, &command_list,   &command_show,
-                                                    &command_watch, &command_cancel, NULL};
+static const struct subcommand *const children[] = {
+    &command_replay_start, &command_list, &command_show, &command_watch, &command_cancel, NULL};
 
 const struct subcommand command_replay = {
     .name = "replay",

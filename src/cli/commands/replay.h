@@ -13,6 +13,10 @@ extern const struct flag replay_filters[];
  * retries for a minute if the node does not answer. */
 struct answer replay_watch(struct client *client, const char *path, bool started);
 
+extern const struct subcommand command_replay_start;
+/* Prints the result of a dry run. */
+void replay_print_count(const json_t *data, bool discards);
+
 /* The caller continues; this is not an exit status. */
 enum { STATUS_CONTINUE = -1 };
 /* Prints how many messages this call would discard, and asks for confirmation on a terminal.

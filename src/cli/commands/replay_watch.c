@@ -13,8 +13,9 @@ static void show_progress(const json_t *data)
     const json_t *publisher = json_object_get(data, "publisher_state");
     struct encoder line = {0};
     value_format(&line, VALUE_NUMBER, json_object_get(data, "done"));
-    encoder_print(&line, " done of ");
-    value_format(&line, VALUE_NUMBER, json_object_get(data, "matched"));
+    encoder_print(&line, " done");
+    if (json_is_integer(json_object_get(data, "matched")))
+        encoder_print(&line, " of %lld", json_count_of(data, "matched"));
     if (strcmp(json_text_of(publisher, "state"), "active") != 0) {
         encoder_print(&line, ", the publisher is ");
         value_format(&line, VALUE_WORD, json_object_get(publisher, "state"));

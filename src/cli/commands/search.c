@@ -13,7 +13,7 @@ const struct flag search_filters[] = {
      .help = "messages of this topic"},
     {.name = "publisher",
      .letter = 'p',
-     .kind = FLAG_NUMBER,
+     .kind = FLAG_PUBLISHER,
      .value = "ID",
      .place = PLACE_QUERY,
      .help = "messages for this publisher; states are then those of its deliveries"},
@@ -94,8 +94,8 @@ const struct flag search_filters[] = {
 /* clang-format off */
 #define MESSAGE_COLUMNS \
     {"ID", "id", VALUE_WORD, 0}, \
-    {"RECEIVED (UTC)", "received_at", VALUE_TIME, 2}, \
-    {"TOPIC", "topic", VALUE_NAME, 3}, \
+    {"RECEIVED (UTC)", "received_at", VALUE_TIME, 3}, \
+    {"TOPIC", "topic", VALUE_NAME, 2}, \
     {"STATE", "state", VALUE_STATE, 0}, \
     {"KEY", "key", VALUE_NAME, 4}, \
     {"SIZE", "size", VALUE_NUMBER, 5}, \
@@ -135,7 +135,9 @@ static const struct flag search_flags[] = {
 const struct subcommand command_search = {
     .name = "search",
     .summary = "find messages",
-    .detail = "A message must match all filters.",
+    .detail = "A message must match all filters. TEXT is short for --q TEXT.",
+    .arguments = "[TEXT]",
+    .argument_flag = "q",
     .flags = search_flags,
     .example = "postoffice search --state dead --all\n"
                "postoffice search --topic orders --attribute kind=new --field "

@@ -136,18 +136,54 @@ static struct writable ask_writable(struct client *client)
     return writable;
 }
 
+/* Prints "production: 3 of 3 nodes are up and take messages." */
+static void print_headline(struct client *client, const json_t *members,
+                           const struct writable *writable)
+{
+    struct answer session = client_call(
+        client,
+        &(struct client_request){.method = "GET", .path = "/api/session", .any_body = true});
+    const json_t *name = json_object_get(session.json, "cluster_name");
+    enum terminal_colour colour = writable->yes ? COLOUR_GOOD : COLOUR_BAD;
+    struct encoder line = {0}, lines = {0};
+    size_t up = 0, all = json_array_size(members);
+    for (size_t i = 0; i < all; i++)
+        up += strcmp(json_text_of(json_array_get(members, i), "state"), "unreachable") != 0;
+    if (json_is_string(name)) {
+        value_format(&line, VALUE_TEXT, name);
+        encoder_print(&line, ": ");
+    }
+    encoder_print(&line, "%zu of %zu node%s %s up and take%s %s", up, all, all == 1 ? "" : "s",
+                  up == 1 ? "is" : "are", up == 1 ? "s" : "",
+                  writable->yes ? "messages." : "no messages now");
+    encoder_bytes(&line, encoder_slice(&writable->reason));
+    terminal_wrap(&lines, encoder_slice(&line), 0, 2);
+    printf("%s%s%s", terminal_colour_on(colour), encoder_text(&lines), terminal_colour_off(colour));
+    encoder_close(&line);
+    encoder_close(&lines);
+}
+
+/* A person gets the troubles first, and scripts the fields. */
 static void show_cluster(struct client *client, const json_t *data, const struct writable *writable)
 {
     static const char *const skipped[] = {"members", NULL};
-    enum terminal_colour colour = writable->yes ? COLOUR_GOOD : COLOUR_BAD;
     struct slice reason = encoder_slice(&writable->reason);
-    details_print(data, skipped);
-    printf("%s%s%s%.*s\n", terminal_colour_on(colour),
-           writable->yes ? "takes messages" : "takes no messages now", terminal_colour_off(colour),
-           (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
     bool local = json_is_null(json_object_get(data, "leader"));
-    show_deliveries(client, local);
-    bool has_troubles = status_print_troubles(client, local);
+    bool has_troubles;
+    if (terminal_is_output()) {
+        print_headline(client, json_object_get(data, "members"), writable);
+        has_troubles = status_print_troubles(client, local);
+        putchar('\n');
+        show_deliveries(client, local);
+        printf("%-14s  %lld%s\n", "feature level", json_count_of(data, "level"),
+               json_is_true(json_object_get(data, "level_held")) ? ", held" : "");
+    } else {
+        details_print(data, skipped);
+        printf("%s%.*s\n", writable->yes ? "takes messages" : "takes no messages now",
+               (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
+        show_deliveries(client, local);
+        has_troubles = status_print_troubles(client, local);
+    }
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
     member_notes_print(data, has_troubles);

@@ -1,6 +1,7 @@
 #include "status_troubles.h"
 
 #include "src/cli/term/terminal.h"
+#include "status_hosts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -51,14 +52,34 @@ static void describe(struct encoder *out, const json_t *trouble)
     encoder_close(&text);
 }
 
-static void describe_kind(struct encoder *out, const json_t *troubles, const json_t *count)
+/* Returns the number of publishers that it has described. */
+static long long describe_hosts(struct encoder *out, const json_t *hosts, const json_t *kind)
 {
-    long long shown = 0;
+    long long publishers = 0;
+    size_t i, shown = 0;
+    const json_t *host;
+    json_array_foreach(hosts, i, host)
+    {
+        if (!json_equal(json_object_get(host, "kind"), kind) || shown++ >= SHOWN_MAX)
+            continue;
+        json_t *trouble = status_hosts_as_trouble(host);
+        describe(out, trouble);
+        json_decref(trouble);
+        publishers += json_count_of(host, "publishers");
+    }
+    return publishers;
+}
+
+static void describe_kind(struct encoder *out, const json_t *troubles, const json_t *hosts,
+                          const json_t *count)
+{
+    long long shown = describe_hosts(out, hosts, json_object_get(count, "kind"));
+    bool is_grouped = shown > 0;
     size_t i;
     const json_t *trouble;
     json_array_foreach(troubles, i, trouble)
     {
-        if (shown < SHOWN_MAX &&
+        if (!is_grouped && shown < SHOWN_MAX &&
             json_equal(json_object_get(trouble, "kind"), json_object_get(count, "kind"))) {
             describe(out, trouble);
             shown++;
@@ -77,6 +98,8 @@ static void print_list(const json_t *answer)
     struct encoder out = {0};
     size_t i;
     const json_t *count;
+    const json_t *hosts = terminal_is_output() ? json_object_get(answer, "hosts") : NULL;
+    status_hosts_summarize(&out, hosts);
     if (json_array_size(counts) == 0 ||
         strcmp(json_text_of(json_array_get(counts, 0), "severity"), "info") == 0)
         encoder_print(&out, "\nPostoffice is healthy.\n");
@@ -89,7 +112,7 @@ static void print_list(const json_t *answer)
                           : strcmp(severity, "info") == 0 ? "Notes"
                                                           : "Warnings");
         last = severity;
-        describe_kind(&out, json_object_get(answer, "data"), count);
+        describe_kind(&out, json_object_get(answer, "data"), hosts, count);
     }
     fputs(encoder_text(&out), stdout);
     encoder_close(&out);

@@ -70,10 +70,10 @@ static struct token token_from_flags(const struct invocation *invocation, struct
 
 static void show_created(const struct invocation *invocation, const json_t *data)
 {
-    printf("token %s of role %s is created. It is shown only once:\n"
-           "%s\n",
-           flag_text(invocation, "name"), flag_text(invocation, "role"),
-           json_text_of(data, "token"));
+    if (!flag_given(invocation, "quiet"))
+        printf("token %s of role %s is created. It is shown only once:\n",
+               flag_text(invocation, "name"), flag_text(invocation, "role"));
+    puts(json_text_of(data, "token"));
 }
 
 static int create_in_cluster(const struct invocation *invocation, const struct token *token)
@@ -86,6 +86,8 @@ static int create_in_cluster(const struct invocation *invocation, const struct t
 static int create(struct invocation *invocation)
 {
     struct arena arena = {0};
+    if (!flag_given(invocation, "name"))
+        usage_error(invocation, "NAME or --name is missing");
     struct token token = token_from_flags(invocation, &arena);
     int status = flag_given(invocation, "file") ? token_in_file_create(invocation, &token)
                                                 : create_in_cluster(invocation, &token);
@@ -105,8 +107,7 @@ static const struct flag create_flags[] = {
     {.name = "name",
      .kind = FLAG_TEXT,
      .value = "NAME",
-     .required = true,
-     .help = "the token's name"},
+     .help = "the token's name, in place of NAME"},
     {.name = "role",
      .kind = FLAG_CHOICE,
      .value = "publish|subscribe|read|operate|admin",
@@ -124,6 +125,7 @@ static const struct flag create_flags[] = {
     {.name = "may-cancel",
      .kind = FLAG_SWITCH,
      .help = "let a token of role publish cancel scheduled messages by their key"},
+    {.name = "quiet", .kind = FLAG_SWITCH, .help = "print the token alone, as a file needs it"},
     {.include = file_flag},
     {.name = NULL},
 };
@@ -131,8 +133,10 @@ static const struct flag create_flags[] = {
 static const struct subcommand command_create = {
     .name = "create",
     .summary = "create a token and print it; it is not shown again",
+    .arguments = "[NAME]",
+    .argument_flag = "name",
     .flags = create_flags,
-    .example = "postoffice token create --name shop --role publish --topics orders\n"
+    .example = "postoffice token create shop --role publish --topics orders\n"
                "postoffice token create --name acme --role subscribe --topics acme --expires 1h",
     .uses_api = true,
     .run = create,

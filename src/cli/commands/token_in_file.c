@@ -47,10 +47,11 @@ int token_in_file_create(const struct invocation *invocation, struct token *toke
     if (token_file_add(flag_text(invocation, "file"), token, &error) != 0)
         return failed(&error);
     if (!flag_given(invocation, "json")) {
-        printf("token %s of role %s is created; a running node accepts it within seconds. It is "
-               "shown only once:\n"
-               "%s\n",
-               flag_text(invocation, "name"), role_text(token->role), text);
+        if (!flag_given(invocation, "quiet"))
+            printf("token %s of role %s is created; a running node accepts it within seconds. It "
+                   "is shown only once:\n",
+                   flag_text(invocation, "name"), role_text(token->role));
+        puts(text);
         return STATUS_DONE;
     }
     json_t *made = token_json(token);

@@ -28,15 +28,16 @@ static unsigned column_count(const struct grid *grid)
 static bool may_be_cut(const struct grid *grid, unsigned i)
 {
     enum value_kind kind = grid->columns[i].kind;
-    return kind == VALUE_TEXT || kind == VALUE_NAME || kind == VALUE_LIMIT ||
-           kind == VALUE_DELIVERIES;
+    return kind == VALUE_TEXT || kind == VALUE_NAME || kind == VALUE_TARGET ||
+           kind == VALUE_LIMIT || kind == VALUE_DELIVERIES;
 }
 
 /* Returns the minimum width of a column. */
 static size_t min_width(const struct grid *grid, unsigned i)
 {
     size_t width = grid->widths[i];
-    size_t min = grid->columns[i].kind == VALUE_NAME ? NAME_MIN : TEXT_MIN;
+    enum value_kind kind = grid->columns[i].kind;
+    size_t min = kind == VALUE_NAME || kind == VALUE_TARGET ? NAME_MIN : TEXT_MIN;
     return may_be_cut(grid, i) && width > min ? min : width;
 }
 
@@ -55,14 +56,17 @@ static size_t full_width(const struct grid *grid, unsigned i)
     return grid->widths[i];
 }
 
-/* Returns the visible column with the highest rank, or `count` if none may be hidden. */
+/* Returns the visible column that is hidden next, or `count` if none may be hidden. */
 static unsigned least_important(const struct grid *grid, unsigned count)
 {
     unsigned found = count;
     unsigned rank = 0;
     for (unsigned i = 0; i < count; i++) {
-        if (!grid->hidden[i] && grid->columns[i].rank > rank) {
-            rank = grid->columns[i].rank;
+        unsigned own = grid->columns[i].rank;
+        if (own > 0 && !grid->has_values[i])
+            own += GRID_COLUMNS_MAX;
+        if (!grid->hidden[i] && own > rank) {
+            rank = own;
             found = i;
         }
     }
@@ -106,10 +110,14 @@ static void fit(struct grid *grid, unsigned count)
 static void choose_cuts(struct grid *grid, unsigned count, const struct encoder *cells,
                         size_t row_count)
 {
-    for (unsigned i = 0; i < count; i++)
-        grid->names[i] = grid->columns[i].kind == VALUE_NAME
-                             ? shorten_choose(cells + i, row_count, count, grid->widths[i])
-                             : (struct shortening){.head = grid->widths[i] - 1};
+    for (unsigned i = 0; i < count; i++) {
+        if (grid->columns[i].kind == VALUE_NAME)
+            grid->names[i] = shorten_choose(cells + i, row_count, count, grid->widths[i]);
+        else if (grid->columns[i].kind == VALUE_TARGET)
+            grid->names[i] = shorten_choose_target(cells + i, row_count, count, grid->widths[i]);
+        else
+            grid->names[i] = (struct shortening){.head = grid->widths[i] - 1};
+    }
 }
 
 /* ---- Printing ---- */
@@ -173,12 +181,14 @@ void grid_rows(struct grid *grid, const json_t *rows)
     size_t row_count = json_array_size(rows);
     struct encoder *cells = memory_new_zeroed(row_count * count + 1, sizeof *cells);
     for (unsigned i = 0; i < count && !grid->has_titles; i++)
-        grid->widths[i] = terminal_text_width(slice_text(grid->columns[i].title));
+        if (grid->widths[i] == 0)
+            grid->widths[i] = terminal_text_width(slice_text(grid->columns[i].title));
     for (size_t k = 0; k < row_count * count; k++) {
         unsigned i = (unsigned)(k % count);
         value_format(&cells[k], grid->columns[i].kind,
                      json_below(json_array_get(rows, k / count), grid->columns[i].member));
         size_t width = terminal_text_width(encoder_slice(&cells[k]));
+        grid->has_values[i] |= !slice_is(encoder_slice(&cells[k]), "-");
         if (width > grid->widths[i])
             grid->widths[i] = width;
     }

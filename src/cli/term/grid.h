@@ -1,8 +1,8 @@
 /* grid.h - prints tables that fit the terminal.
  *
  * Each column shows one member of the rows, and is as wide as its content. If the table is too wide
- * for the terminal, text is truncated first. Then the columns with the highest rank are hidden, and
- * a last line names them. Thread: main. */
+ * for the terminal, text is truncated first. Then empty columns are hidden, and those with the
+ * highest rank; a last line names them. Thread: main. */
 #ifndef POSTOFFICE_CLI_GRID_H
 #define POSTOFFICE_CLI_GRID_H
 
@@ -18,11 +18,12 @@ struct grid_column {
     unsigned rank; /* Higher ranks are hidden first; 0: never hidden. */
 };
 
-/* Initialize `columns` and leave the rest zero. */
+/* Initialize `columns`, and `widths` that later rows will need. Leave the rest zero. */
 struct grid {
     const struct grid_column *columns; /* Ends with a NULL title. */
     bool has_titles;
     bool hidden[GRID_COLUMNS_MAX];
+    bool has_values[GRID_COLUMNS_MAX];
     size_t widths[GRID_COLUMNS_MAX];
     /* How each column's text is shortened. */
     struct shortening names[GRID_COLUMNS_MAX];

@@ -1,6 +1,7 @@
 #include "shorten.h"
 
 #include "base/memory.h"
+#include "base/slice_parse.h"
 #include "terminal.h"
 
 #include <stdlib.h>
@@ -134,4 +135,19 @@ struct shortening shorten_choose(const struct encoder *texts, size_t count, size
     }
     free(choice.names);
     return choice.best;
+}
+
+struct shortening shorten_choose_target(const struct encoder *texts, size_t count, size_t stride,
+                                        size_t width)
+{
+    struct shortening how = shorten_choose(texts, count, stride, width);
+    size_t room = width > 0 ? width - 1 : 0;
+    size_t head = how.skip == 0 ? how.head : 0;
+    for (size_t i = 0; i < count; i++) {
+        struct slice text = encoder_slice(&texts[i * stride]);
+        size_t host = terminal_text_width(slice_take_until(&text, '/'));
+        if (host > head)
+            head = host < room ? host : room;
+    }
+    return (struct shortening){.head = head, .tail = room - head};
 }

@@ -21,6 +21,9 @@ struct shortening {
 
 struct shortening shorten_choose(const struct encoder *texts, size_t count, size_t stride,
                                  size_t width);
+/* Does that for URLs without a scheme, of which it keeps the hosts first. */
+struct shortening shorten_choose_target(const struct encoder *texts, size_t count, size_t stride,
+                                        size_t width);
 /* Appends the text, shortened if it is wider than `width`. */
 void shorten_add(struct encoder *out, struct slice text, const struct shortening *how,
                  size_t width);

@@ -1,6 +1,7 @@
 #include "value_format.h"
 
 #include "base/clock.h"
+#include "base/endpoint.h"
 #include "base/quantity.h"
 #include "terminal.h"
 
@@ -52,6 +53,9 @@ static void add_string(struct encoder *out, enum value_kind kind, const json_t *
 {
     const char *text = json_string_value(value);
     const char *json = json_tree_verbatim(text);
+    struct slice whole = slice_of(text, json_string_length(value));
+    if (kind == VALUE_TARGET && terminal_is_output())
+        (void)endpoint_take_scheme(&whole);
     if (json != NULL && kind == VALUE_NUMBER)
         encoder_print(out, "%.1f", strtod(json, NULL));
     else if (json != NULL)
@@ -61,7 +65,7 @@ static void add_string(struct encoder *out, enum value_kind kind, const json_t *
     else if (kind == VALUE_AGE)
         add_age(out, text);
     else
-        terminal_escape(out, slice_of(text, json_string_length(value)));
+        terminal_escape(out, whole);
 }
 
 /* Adds a list of strings, separated by commas. Returns false for any other list. */

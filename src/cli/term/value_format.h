@@ -12,6 +12,7 @@ enum value_kind {
     VALUE_TEXT, /* Text that may be truncated. */
     /* Text that is shortened so that names still differ (shorten.h). */
     VALUE_NAME,
+    VALUE_TARGET, /* A URL. A terminal shows it without its scheme, and keeps its host. */
     VALUE_LIMIT,  /* Like VALUE_TEXT, but null is shown as *, meaning all. */
     VALUE_WORD,   /* Text that is never truncated, such as an id or a role. */
     VALUE_NUMBER, /* A number, aligned right. */

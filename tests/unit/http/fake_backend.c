@@ -288,6 +288,13 @@ static void on_publisher_test(void *context, uint64_t ticket, uint32_t id,
                    .count = 1, .all = publisher(), .activities = &activity, .test = &attempt}});
 }
 
+static void on_former_publishers(void *context, uint64_t ticket, struct slice topic)
+{
+    NOTE((struct fake_backend *)context, "former publishers %.*s\n", (int)topic.length,
+         (const char *)topic.data);
+    answer(context, ticket, (struct backend_result){0});
+}
+
 static void on_publisher_errors(void *context, uint64_t ticket,
                                 enum backend_consistency consistency, uint32_t id)
 {
@@ -879,6 +886,7 @@ struct backend fake_backend(struct fake_backend *fake)
         .publisher_change = on_publisher_change,
         .publisher_rotate = on_publisher_rotate,
         .publisher_test = on_publisher_test,
+        .former_publishers = on_former_publishers,
         .publisher_errors = on_publisher_errors,
         .message_list = on_message_list,
         .message_explain = on_message_explain,

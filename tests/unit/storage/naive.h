@@ -196,6 +196,7 @@ struct naive {
     bool has_level_4;
     bool has_level_5;
     bool has_level_6;
+    bool has_level_7;
     struct arena texts;
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];

@@ -113,13 +113,29 @@ static int decide_named(struct naive *naive, bool is_discard, uint32_t id, uint6
                : decide(naive, false, id, position);
 }
 
+static bool has_other_to_retry(struct naive *naive, uint64_t position)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++) {
+        if (naive_find(naive, id) == NULL || !naive_wants(naive, id, position))
+            continue;
+        int status = (int)naive->publishers[id].cells[position].status;
+        if (status == NAIVE_OPEN || status == NAIVE_WAITING || status == NAIVE_DEAD ||
+            status == NAIVE_AMBIGUOUS)
+            return true;
+    }
+    return false;
+}
+
 static void decide_all(struct naive *naive, bool is_discard, uint64_t position, uint32_t topic_id,
                        struct command_result *result)
 {
     int worst = ERR_CONFLICT;
+    bool spares = !is_discard && naive->has_level_7 && has_other_to_retry(naive, position);
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
         if (naive_find(naive, id) == NULL || naive->publishers[id].topic_id != topic_id ||
             !naive_wants(naive, id, position))
+            continue;
+        if (spares && naive_shown(naive, id, position) == NAIVE_DISCARDED)
             continue;
         int code = decide_named(naive, is_discard, id, position, false);
         if (code == 0)

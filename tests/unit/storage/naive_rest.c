@@ -20,7 +20,7 @@ static const struct {
     {DATABASE_TOPIC, true, false},        {DATABASE_TOPIC_PUBLISHER, true, false},
     {DATABASE_TARGET, true, false},       {DATABASE_LOG, true, false},
     {DATABASE_KEY_INDEX, true, true},     {DATABASE_SCHEDULE, true, false},
-    {DATABASE_SCHEDULED_ID, true, false},
+    {DATABASE_SCHEDULED_ID, true, false}, {DATABASE_FORMER, true, false},
 };
 
 static bool row_is_owned(const struct comparison *c, unsigned kind, struct slice key)

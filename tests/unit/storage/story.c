@@ -283,3 +283,17 @@ uint64_t story_records(struct story *story)
     expect_ok(verify_all(story_look(story), &report, &error), &error);
     return report.records;
 }
+
+void story_add_former(struct story *story)
+{
+    struct command_level level = {.level = FEATURE_LEVEL_FORMER, .version = slice_text("0")};
+    struct command_publisher_update update = {.publisher_id = 1, .options = story->options};
+    uint32_t count;
+    command_level_encode(&story->entry, 2000, &level);
+    for (int named = 1; named >= 0; named--) {
+        update.options.name = slice_text(named ? "crm" : "");
+        command_publisher_update_encode(&story->entry, 2000, &update);
+    }
+    fixture_apply(&story->fixture, &story->entry, &count);
+    fixture_commit(&story->fixture);
+}

@@ -19,6 +19,8 @@ void story_begin_all(struct story *story);
  * was removed. */
 void story_add_newest(struct story *story);
 void story_add_link(struct story *story); /* Its mark, without messages. */
+/* Gives publisher 1 a name and takes it away, so that its topic has a former publisher. */
+void story_add_former(struct story *story);
 void story_add_hint(struct story *story); /* A request in `idem_hash`, without messages. */
 void story_end(struct story *story);
 /* Applies the one command that was encoded. */

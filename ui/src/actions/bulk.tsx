@@ -104,7 +104,7 @@ export function Progress(props: { replay: Replay }) {
             />
             <small role="status">
                 {of === null
-                    ? `${count(replay.done)} done, still counting`
+                    ? `${count(replay.done)} done so far`
                     : `${count(replay.done)} of ${count(of)}`}
                 {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
             </small>
@@ -302,7 +302,7 @@ export function Bulk(props: {
                     {discards ? null : (
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
-                            If you stop it, queued messages are still sent.
+                            If you stop it, up to 1,000 queued messages are still sent.
                             {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
                         </p>
                     )}

@@ -73,6 +73,8 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
             method: asked.method ?? 'GET',
             headers: {
                 accept: 'application/json',
+                // Without it a 401 over plain HTTP makes the browser ask for a password.
+                'x-requested-with': 'fetch',
                 ...(body === null ? {} : { 'content-type': 'application/json' }),
                 ...asked.headers,
             },
@@ -93,6 +95,8 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
         }
         throw problemOf(answer.status, text, answer.headers.get('x-request-id') ?? undefined)
     }
+    const detail = answer.headers.get('postoffice-warning')
+    if (detail !== null) warnings.value = [{ pointer: '', detail }]
     const json = answer.headers.get('content-type')?.includes('json') === true
     const exact = /^api\/(publishers|audit)/.test(path) ? filtersAsText(text) : text
     if (!json || text === '') return { value: text as T, text, headers: answer.headers }

@@ -310,6 +310,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/topics/{name}/former-publishers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List the names and targets that a topic's publishers had before
+         * @description The oldest first. Files of definitions are matched with them. A deleted publisher is listed while the topic has a message from before its deletion.
+         */
+        get: operations["listFormerPublishers"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/topics/{name}/refusals": {
         parameters: {
             query?: never;
@@ -675,7 +698,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Messages that it has already matched are still sent.
+         * @description Messages that it has queued are still sent: up to 1,000, and those that have failed and wait for another attempt.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -1382,6 +1405,10 @@ export interface components {
             type?: "http" | "pubsub" | "postoffice" | "" | null;
             /** @description false: the publisher is created paused. Default: true. */
             active?: boolean | null;
+            /** @description A unique name. One that is taken or invalid is left out, with a warning. */
+            name?: string | null;
+            /** @description Deliver the messages since this publisher of the topic was deleted. If the topic remembers no such deletion, deliver only new ones. */
+            after_publisher?: number | null;
             /** @description true: deliver only new messages; false: also those that the topic has. Default: false. */
             from_now?: boolean | null;
             /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
@@ -1471,6 +1498,8 @@ export interface components {
         };
         /** @description Absent options are not changed; a blank one is set to its default. */
         PublisherChange: {
+            /** @description A unique name of A-Z a-z 0-9 . _ - that begins with a letter or digit, and is no number. */
+            name?: string | null;
             /** @description false pauses, true resumes. */
             active?: boolean;
             /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
@@ -1711,6 +1740,9 @@ export interface components {
             latency_ms: number | null;
             /** @description null: nothing is the matter. */
             diagnosis: components["schemas"]["Diagnosis"] | null;
+            /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
+            host?: string;
+            name?: string | null;
             /** @description Only in the answer to a test. */
             test?: components["schemas"]["Attempt"];
         };
@@ -1975,8 +2007,41 @@ export interface components {
             /** @description A command for that step. */
             command: string | null;
         };
+        /** @description The publishers of one host that have one kind of trouble, for one cause. From `publisher` on, it describes the one that has waited longest. */
+        HostTrouble: {
+            kind: components["schemas"]["TroubleKind"];
+            severity: components["schemas"]["Severity"];
+            host: string;
+            /** @description A few words, such as `answers 500`. */
+            cause: string;
+            publishers: number;
+            /** @description They wait or, if that is the kind, are dead or ambiguous. */
+            messages: number;
+            publisher: number;
+            topic: string;
+            /** Format: date-time */
+            since: string | null;
+            text: string;
+            detail: string | null;
+            advice: string;
+            command: string | null;
+        };
+        FormerPublisher: {
+            id: number;
+            topic: string;
+            /** @enum {unknown} */
+            type: "http" | "pubsub" | "postoffice";
+            /** @description With its path masked; null: this entry stands for all that are forgotten. */
+            target: string | null;
+            name: string | null;
+            deleted: boolean;
+        };
         TroubleList: {
             data: components["schemas"]["Trouble"][];
+            /** @description The troubles of all publishers, grouped: the 20 largest groups of each kind. */
+            hosts?: components["schemas"]["HostTrouble"][];
+            /** @description The publisher whose undelivered messages take the most room. */
+            store_holder?: number | null;
             /** @description The kinds that occur, in the same order. */
             counts: {
                 kind: components["schemas"]["TroubleKind"];
@@ -2297,6 +2362,10 @@ export interface components {
             complete: boolean;
             /** @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches. */
             last_id: number | null;
+            /** @description `matched`, by the state of the delivery. */
+            states?: {
+                [key: string]: number;
+            };
             sample: components["schemas"]["MessageListed"][];
         };
         NewMember: {
@@ -3376,7 +3445,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Deleted. */
+            /** @description Deleted. The header `postoffice-warning` says if the file of definitions will create it again. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -3429,6 +3498,7 @@ export interface operations {
                 content: {
                     "application/json": {
                         data: components["schemas"]["Topic"];
+                        warnings?: components["schemas"]["Warnings"];
                     };
                 };
             };
@@ -3582,6 +3652,37 @@ export interface operations {
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    listFormerPublishers: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @example orders */
+                name: components["schemas"]["TopicName"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The former publishers. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["FormerPublisher"][];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
         };
     };
     listRefusals: {
@@ -3848,7 +3949,17 @@ export interface operations {
                  */
                 state?: ("active" | "paused" | "throttled" | "circuit_open")[];
                 /**
-                 * @description Part of the topic, the target or the description. The case of the letters A to Z does not matter.
+                 * @description The publisher's whole name.
+                 * @example crm-orders
+                 */
+                name?: string;
+                /**
+                 * @description The publisher's whole `host`, in any case.
+                 * @example crm.example.com
+                 */
+                host?: string;
+                /**
+                 * @description Part of the name, the topic, the target or the description. The case of the letters A to Z does not matter.
                  * @example example.com
                  */
                 q?: string;
@@ -3993,7 +4104,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Deleted. */
+            /** @description Deleted. The header `postoffice-warning` says if the file of definitions will create it again. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4832,7 +4943,7 @@ export interface operations {
                     "application/json": {
                         data: {
                             /** @enum {string} */
-                            state: "none" | "applying" | "applied" | "held" | "failed";
+                            state: "none" | "applying" | "applied" | "held" | "failed" | "differs";
                             /** @description Why a part of the file is not applied. */
                             reason: string | null;
                         };

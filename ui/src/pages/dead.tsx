@@ -1,5 +1,5 @@
 /* Dead letters, by publisher and cause; below, ambiguous deliveries. */
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { Bulk } from '../actions/bulk.tsx'
 import { queryText } from '../api/request.ts'
 import type { MessagePage, Publisher, PublisherError, PublisherPage } from '../api/schema.ts'
@@ -94,14 +94,13 @@ function Cause({ publisher, error, ask }: { publisher: Publisher; error: Publish
  * the older ones together. */
 function Causes(props: { publisher: Publisher; ask: Ask }) {
     const { publisher } = props
-    const errors =
-        useResource<{ data: PublisherError[] }>(
-            `api/publishers/${publisher.id}/errors`,
-            {},
-            { on: ['dead'] },
-        ).data.value?.data.filter((error) => error.dead > 0) ?? []
+    const recent = useResource<{ data: PublisherError[] }>(`api/publishers/${publisher.id}/errors`, {}, { on: ['dead'] }).data.value
+    const errors = recent?.data.filter((error) => error.dead > 0) ?? []
     const known = errors.reduce((sum, error) => sum + error.dead, 0)
-    const split = errors.length > 1 || (errors.length === 1 && known < publisher.dead)
+    // The two counts arrive at different times. Dead letters that came later are no older ones.
+    const fewest = useRef(publisher.dead)
+    fewest.current = Math.min(fewest.current, publisher.dead)
+    const split = errors.length > 1 || (errors.length === 1 && known < fewest.current)
     const last = publisher.last_error
     const only = errors[0]
     return (

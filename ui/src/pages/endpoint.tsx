@@ -3,6 +3,7 @@ import { Copy } from '../parts/action.tsx'
 import type { Option } from '../parts/form.tsx'
 
 const forCustomers: Record<string, Partial<Option>> = {
+    name: { first: false },
     target: { label: 'URL', hint: 'Each event is sent there, by POST unless you choose another method.' },
     target_is_secret: { first: false },
     description: { first: false },

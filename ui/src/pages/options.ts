@@ -38,6 +38,13 @@ export const publisherOptions: Option[] = [
         first: true,
     },
     {
+        name: 'name',
+        label: 'Name',
+        hint: 'Unique, such as crm-orders.',
+        kind: 'text',
+        first: true,
+    },
+    {
         name: 'description',
         label: 'Description',
         hint: 'Whose it is, and whom to call.',

@@ -4,15 +4,13 @@ import type { Page, PublisherPage } from '../api/schema.ts'
 import { Figures } from '../parts/figures.tsx'
 import { Flow } from '../parts/flow.tsx'
 import { Loaded } from '../parts/loaded.tsx'
-import { Mark } from '../parts/mark.tsx'
 import { Name } from '../parts/name.tsx'
-import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
-import { Table } from '../parts/table.tsx'
+import { NoPublishers } from '../parts/publishers.tsx'
 import { Time } from '../parts/time.tsx'
 import { Troubles } from '../parts/troubles.tsx'
 import { now, zone } from '../state/clock.ts'
 import { leaderless } from '../state/connection.ts'
-import { heldUp, useLongestWaiting, useTroubles } from '../state/overall.ts'
+import { useLongestWaiting, useTroubles } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { type Series, seriesOf, useStats } from '../state/series.ts'
 import { may, seesAll, session, term } from '../state/session.ts'
@@ -103,64 +101,6 @@ function Numbers(props: { page: PublisherPage }) {
     )
 }
 
-function HeldUp(props: { page: PublisherPage }) {
-    const held = heldUp(props.page)
-    const others = props.page.totals.publishers - held.length
-    // The page has those that have waited longest: behind a late one there may be more.
-    const last = props.page.data.at(-1)
-    const cut =
-        props.page.next_cursor !== null &&
-        last?.oldest_undelivered_at != null &&
-        held.some((one) => one.publisher === last)
-    return (
-        <section aria-labelledby="held">
-            <div class="head">
-                <h2 id="held">Held up</h2>
-                {held.length > 1 ? <span class="soft">the longest first</span> : null}
-            </div>
-            {held.length === 0 ? null : (
-                <Table
-                    label="Held up"
-                    kind="stack"
-                    live
-                    items={held}
-                    id={(one) => one.publisher.id}
-                    open={(one) => `publishers/${one.publisher.id}`}
-                    head={
-                        <>
-                            <PublisherHead />
-                            <th scope="col" class="number">
-                                Next attempt
-                            </th>
-                        </>
-                    }
-                    row={(one) => (
-                        <>
-                            <PublisherCells publisher={one.publisher} />
-                            <td class="number" data-name="Next attempt">
-                                {one.standing.next === '' ? null : one.standing.next}
-                            </td>
-                        </>
-                    )}
-                />
-            )}
-            {cut ? (
-                <p class="soft">
-                    More may be held up. <a href="publishers">{term('All publishers')}</a>
-                </p>
-            ) : others <= 0 || leaderless.value ? null : (
-                <p class="soft">
-                    <Mark shape="disc" tone="good" />{' '}
-                    {held.length === 0
-                        ? `No message is late at ${term(others === 1 ? 'the one publisher' : `any of the ${count(others)} publishers`)}.`
-                        : `No message is late at the ${others === 1 ? 'other one' : `${count(others)} others`}.`}{' '}
-                    <a href="publishers">{term('All publishers')}</a>
-                </p>
-            )}
-        </section>
-    )
-}
-
 /** What happened, the newest first, each with its subject and who did it. */
 function Changes(props: { of: Happened[] }) {
     return (
@@ -219,7 +159,6 @@ function Subject(props: { of: Happened }) {
 export function Overview() {
     const publishers = useLongestWaiting()
     const troubles = useTroubles()
-    const held = heldUp(publishers.data.value).map((one) => one.publisher.id)
     const happened =
         useResource<Page<Happened>>('api/history', { limit: 100 }, {
             on: ['publisher', 'circuit', 'topic', 'leader'],
@@ -235,19 +174,8 @@ export function Overview() {
                     leads.
                 </p>
             ) : null}
-            {troubles === undefined ? null : <Troubles list={troubles} shownElsewhere={held} />}
-            <Loaded of={publishers}>
-                {(page) =>
-                    page.totals.publishers === 0 ? (
-                        <NoPublishers />
-                    ) : (
-                        <>
-                            <Numbers page={page} />
-                            <HeldUp page={page} />
-                        </>
-                    )
-                }
-            </Loaded>
+            <Loaded of={publishers}>{(page) => (page.totals.publishers === 0 ? <NoPublishers /> : <Numbers page={page} />)}</Loaded>
+            {troubles === undefined ? null : <Troubles list={troubles} />}
             {seesAll.value ? <Flow rates={['delivered', 'published']} happened={happened} /> : null}
             {happened.length === 0 ? null : (
                 <section aria-labelledby="changed">

@@ -22,6 +22,7 @@ import { type Happened } from '../words/happened.ts'
 import { count, counted, rate } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
 import { host, publisherName, topicPage } from '../words/target.ts'
+import { hostPage } from '../words/troubles.ts'
 import { verdict } from '../words/verdict.ts'
 import { AuditTable } from './audit.tsx'
 import { Found } from './found.tsx'
@@ -182,7 +183,7 @@ function Numbers(props: { publisher: One }) {
                                 {count(publisher.dead)}
                             </a>
                         ),
-                    remark: `after ${counted(publisher.max_attempts, 'attempt')}`,
+                    remark: `after at most ${counted(publisher.max_attempts, 'attempt')}`,
                 },
                 ...(publisher.ambiguous === 0
                     ? []
@@ -280,6 +281,12 @@ export function PublisherPage(props: { id: string; tab: string }) {
                             <a href={topicPage(one.topic)}>
                                 <bdi>{one.topic}</bdi>
                             </a>
+                            {one.host === undefined || !may('operate') ? null : (
+                                <>
+                                    {' · '}
+                                    <a href={hostPage(one.host)}>All of this host</a>
+                                </>
+                            )}
                         </p>
                         <div class="title">
                             <h1 tabIndex={-1} title={one.target}>

@@ -1,6 +1,8 @@
 /* All publishers, the one whose messages have waited longest first. */
-import { queryText } from '../api/request.ts'
-import type { PublisherPage } from '../api/schema.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { HostActions } from '../actions/host.tsx'
+import { ask, queryText } from '../api/request.ts'
+import type { Publisher, PublisherPage } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
 import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
 import { Table } from '../parts/table.tsx'
@@ -18,10 +20,21 @@ const choices: [string, string][] = [
     ['active', 'Active'],
 ]
 
+/** Finds the publisher with the number that was typed, anew with each page. */
+function useNumbered(text: string | null, page: PublisherPage | undefined): Publisher[] {
+    const [found, setFound] = useState<Publisher | undefined>()
+    useEffect(() => {
+        if (text === null || !/^[1-9]\d{0,8}$/.test(text)) return
+        ask<Publisher>(`api/publishers/${text}`).then(setFound, () => setFound(undefined))
+    }, [text, page])
+    return found !== undefined && String(found.id) === text ? [found] : []
+}
+
 export function Publishers() {
     const { query } = here.value
     const asked = {
         topic: query.get('topic'),
+        host: query.get('host'),
         state: query.getAll('state'),
         q: query.get('q'),
         sort: query.get('sort') ?? 'oldest_undelivered_at',
@@ -32,11 +45,13 @@ export function Publishers() {
         poll: true,
         on: ['publisher', 'circuit', 'dead', 'topic'],
     })
+    const numbered = useNumbered(asked.q, publishers.data.value)
+    const rowsOf = (page: PublisherPage): Publisher[] => [...numbered, ...page.data.filter(({ id }) => id !== numbered[0]?.id)]
     const change = (changes: Record<string, string | null>, replace = false): void => {
-        const next = { topic: asked.topic, state: asked.state, q: asked.q, sort: query.get('sort'), ...changes }
+        const next = { topic: asked.topic, host: asked.host, state: asked.state, q: asked.q, sort: query.get('sort'), ...changes }
         go(`publishers${queryText(next)}`, { replace })
     }
-    const filtered = asked.topic !== null || asked.state.length > 0 || asked.q !== null
+    const filtered = asked.topic !== null || asked.host !== null || asked.state.length > 0 || asked.q !== null
     return (
         <>
             <div class="head">
@@ -51,8 +66,8 @@ export function Publishers() {
                 <input
                     class="field"
                     type="search"
-                    aria-label="Filter by topic, target or description"
-                    placeholder="Topic, target or description"
+                    aria-label="Filter by name, number, topic, target or description"
+                    placeholder="Name, number, topic or target"
                     value={asked.q ?? ''}
                     onInput={(event) => {
                         change({ q: event.currentTarget.value }, true)
@@ -72,21 +87,18 @@ export function Publishers() {
                         </button>
                     ))}
                 </span>
-                {asked.topic === null ? null : (
-                    <button
-                        type="button"
-                        class="link"
-                        onClick={() => {
-                            change({ topic: null })
-                        }}
-                    >
-                        Only topic {asked.topic} ✕
-                    </button>
+                {(['topic', 'host'] as const).map((name) =>
+                    asked[name] === null ? null : (
+                        <button type="button" key={name} class="link" onClick={() => change({ [name]: null })}>
+                            Only {name} {asked[name]} ✕
+                        </button>
+                    ),
                 )}
             </div>
+            {asked.host === null || asked.host === '' || !may('operate') ? null : <HostActions host={asked.host} />}
             <Loaded of={publishers} keep>
                 {(page) =>
-                    page.data.length === 0 ? (
+                    rowsOf(page).length === 0 ? (
                         filtered || asked.cursor !== null ? (
                             <p class="empty">
                                 {asked.cursor === null ? term('No publisher matches.') : 'There are no more.'}{' '}
@@ -102,7 +114,7 @@ export function Publishers() {
                                 kind="stack"
                                 live
                                 asked={publishers.data.value === undefined ? undefined : publishers}
-                                items={page.data}
+                                items={rowsOf(page)}
                                 id={(publisher) => publisher.id}
                                 open={(publisher) => `publishers/${publisher.id}`}
                                 state={(publisher) => publisher.state}
@@ -136,7 +148,7 @@ export function Publishers() {
                                 )}
                             />
                             <p class="soft">
-                                {term(counted(page.totals.publishers, 'publisher'))}
+                                {term(counted(page.totals.publishers + rowsOf(page).length - page.data.length, 'publisher'))}
                                 {filtered ? ' found' : ''}
                                 {asked.sort === 'id' ? ', in the order of their numbers' : ', the longest wait first'}.{' '}
                                 {asked.cursor === null ? null : (

@@ -255,8 +255,6 @@ export function Tokens() {
                             {session.value?.needed === true
                                 ? ''
                                 : 'Everybody who reaches a node may do everything, until there is one: from then on each request needs a token. The first one is an admin’s. '}
-                            Tokens of the node’s own file, <code>--api-tokens-file</code>, are not
-                            listed here.
                         </p>
                     ) : (
                         <table class="stack" aria-label="Tokens">
@@ -334,6 +332,9 @@ export function Tokens() {
                     )
                 }
             </Loaded>
+            <p class="soft">
+                Tokens of the node’s own file, <code>--api-tokens-file</code>, are not listed here.
+            </p>
             {making ? (
                 <New
                     onClose={() => {

@@ -11,13 +11,16 @@ import { Mark } from '../parts/mark.tsx'
 import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
+import { heldUp, useLongestWaiting, useTroubles } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { isCustomer, may, seesAll, term } from '../state/session.ts'
 import { duration } from '../words/duration.ts'
+import { looks } from '../words/health.ts'
 import { losses } from '../words/losses.ts'
 import { bytes, count, counted, rate } from '../words/number.ts'
 import { recoveryTrouble } from '../words/recovery.ts'
-import { topicPage } from '../words/target.ts'
+import type { Mark as Shape, Tone } from '../words/reason.ts'
+import { host, topicPage } from '../words/target.ts'
 import { Inbox } from './inbox.tsx'
 import { MissingTopic } from './missing.tsx'
 
@@ -65,9 +68,42 @@ function Fullness({ of: topic }: { of: Topic }) {
     )
 }
 
+interface Matter {
+    mark: Shape
+    tone: Tone
+    text: string
+}
+
+/** Finds the worst trouble of each topic, by its name. The node describes only some of each kind. */
+function useMatters(): Map<string | null, Matter> {
+    const troubles = useTroubles()?.data.filter((one) => one.severity !== 'info' && one.kind !== 'recovery_fails') ?? []
+    const page = useLongestWaiting().data.value
+    const matters = new Map<string | null, Matter>()
+    for (const { publisher, standing } of heldUp(page).reverse()) {
+        matters.set(publisher.topic, { ...standing, text: `${host(publisher.target)}: ${standing.word}` })
+    }
+    for (const trouble of troubles.reverse()) {
+        const target = page?.data.find(({ id }) => id === trouble.publisher)?.target
+        const text = `${target === undefined ? '' : `${host(target)}: `}${term(trouble.text)}`
+        matters.set(trouble.topic, { ...looks[trouble.severity], text })
+    }
+    return matters
+}
+
+function Why({ of: matter }: { of: Matter | undefined }) {
+    return matter === undefined ? null : (
+        <span class="why">
+            <Mark shape={matter.mark} tone={matter.tone} /> <bdi>{matter.text}</bdi>
+        </span>
+    )
+}
+
+const alphabet = new Intl.Collator('en', { numeric: true })
+
 export function Topics() {
     const [filter, setFilter] = useState('')
     const [shown, setShown] = useState(step)
+    const matters = useMatters()
     // The filter looks through all topics.
     const limit = filter === '' ? shown : Infinity
     const fits = (topic: Topic): boolean => topic.name.toLowerCase().includes(filter)
@@ -111,7 +147,8 @@ export function Topics() {
                                 asked={topics.data.value === undefined ? undefined : `${limit} ${filter}`}
                                 items={page.data
                                     .filter(fits)
-                                    .slice(0, filter === '' ? shown : undefined)}
+                                    .slice(0, filter === '' ? shown : undefined)
+                                    .sort((one, other) => alphabet.compare(one.name, other.name))}
                                 id={(topic) => topic.id}
                                 open={(topic) => topicPage(topic.name)}
                                 head={
@@ -144,6 +181,7 @@ export function Topics() {
                                                     <bdi>{topic.name}</bdi>
                                                 </b>
                                             </a>
+                                            <Why of={matters.get(topic.name)} />
                                             {recoveryTrouble(topic) === undefined ? null : (
                                                 <span class="why">
                                                     <Mark shape="triangle" tone="bad" />{' '}

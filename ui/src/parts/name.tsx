@@ -1,10 +1,11 @@
-/* A publisher's name: topic → where it sends. */
+/* A publisher's name on the page: its own if it has one, and topic → where it sends. */
 import { place, type Named } from '../words/target.ts'
 
 /** Shows the name; a screen reader hears "to" for the arrow. */
-export function Name(props: { publisher: Pick<Named, 'topic' | 'target'> }) {
+export function Name(props: { publisher: Pick<Named, 'name' | 'topic' | 'target'> }) {
     return (
         <>
+            {props.publisher.name == null ? null : `${props.publisher.name}: `}
             <bdi>{props.publisher.topic}</bdi>{' '}
             <span class="arrow" aria-hidden="true">
                 →

@@ -39,7 +39,7 @@ export function PublisherCells(props: { publisher: Publisher }) {
                 </State>
             </td>
             <td class="wide">
-                <NameLink publisher={publisher} />
+                <NameLink publisher={publisher} /> <span class="soft small">#{publisher.id}</span>
                 {publisher.description === null ? null : (
                     <span class="why">
                         <bdi>{publisher.description}</bdi>

@@ -1,80 +1,143 @@
-/* The node's list of troubles, each with its next step. */
-import type { Trouble, TroubleList } from '../api/schema.ts'
+/* The node's list of troubles, the worst first, each with its next step. */
+import { useState } from 'preact/hooks'
+import { HostDialog, type HostAction } from '../actions/host.tsx'
+import type { HostTrouble, Trouble, TroubleList } from '../api/schema.ts'
 import { now } from '../state/clock.ts'
-import { askSupport, forReader, isCustomer, term } from '../state/session.ts'
+import { askSupport, forReader, isCustomer, may, term } from '../state/session.ts'
 import { age } from '../words/duration.ts'
 import { looks, subjectOf } from '../words/health.ts'
 import { count } from '../words/number.ts'
+import { list as listed } from '../words/sentence.ts'
 import { topicPage } from '../words/target.ts'
+import { extent, hostPage, nextPage } from '../words/troubles.ts'
 import { Mark } from './mark.tsx'
 
 const shownOfKind = 5
 
-const needsDecision = ({ kind }: Trouble): boolean => kind === 'ambiguous' || kind === 'dead_letters'
+interface Asked {
+    host: string
+    action: HostAction
+}
 
-function pageOf(trouble: Trouble): string {
-    if (needsDecision(trouble)) return 'dead'
+const remedies: Partial<Record<Trouble['kind'], [HostAction, string]>> = {
+    publisher_stuck: ['pause', 'Pause…'],
+    publisher_paused: ['resume', 'Resume…'],
+    dead_letters: ['replay', 'Send again…'],
+}
+
+function pageOf(trouble: Pick<Trouble, 'kind' | 'publisher' | 'topic'>): string {
+    if (trouble.kind === 'ambiguous' || trouble.kind === 'dead_letters') return 'dead'
     if (trouble.publisher !== null) return `publishers/${trouble.publisher}`
     return trouble.topic === null ? 'cluster' : topicPage(trouble.topic)
 }
 
-function One(props: { trouble: Trouble }) {
-    const { trouble } = props
-    const { mark, tone } = looks[trouble.severity]
-    const subject = subjectOf(trouble, isCustomer.value)
+function lasting(since: string | null): string {
+    return since === null ? '' : `, for ${age(now.value.getTime() - Date.parse(since))}`
+}
+
+function Item(props: { of: Trouble | HostTrouble; next: preact.ComponentChildren; children: preact.ComponentChildren }) {
+    const { kind, severity, detail, advice } = props.of
     return (
-        <li data-kind={trouble.kind}>
-            <Mark shape={mark} tone={tone} label={trouble.severity} />
+        <li data-kind={kind}>
+            <Mark shape={looks[severity].mark} tone={looks[severity].tone} label={severity} />
             <div>
-                {subject === '' ? null : (
-                    <>
-                        <a href={pageOf(trouble)}>
-                            <bdi>{subject}</bdi>
-                        </a>
-                        {trouble.since === null ? '' : `, for ${age(now.value.getTime() - Date.parse(trouble.since))}`}
-                        {': '}
-                    </>
-                )}
-                {term(trouble.text)}{' '}
-                {trouble.detail === null ? null : <bdi class="soft detail">{forReader(trouble.detail, '')}</bdi>}
+                {props.children} {detail === null ? null : <bdi class="soft detail">{forReader(detail, '')}</bdi>}
                 <div class="soft">
-                    {forReader(trouble.advice, askSupport)}{' '}
-                    {trouble.command === null || isCustomer.value ? null : <code>{trouble.command}</code>}
+                    {forReader(advice, askSupport)} {props.next}
                 </div>
             </div>
         </li>
     )
 }
 
-function List(props: { list: TroubleList; kinds: TroubleList['counts']; without: Set<Trouble> }) {
+function One({ trouble, list }: { trouble: Trouble; list: TroubleList }) {
+    const subject = subjectOf(trouble, isCustomer.value)
+    const next = nextPage(trouble, list)
     return (
-        <ul class="troubles">
-            {props.kinds.map(({ kind, count: all }) => {
-                const known = props.list.data.filter((one) => one.kind === kind)
-                const own = known.filter((one) => !props.without.has(one))
-                const shown = own.slice(0, shownOfKind)
-                const more = all - (known.length - own.length) - shown.length
-                return [
-                    ...shown.map((one) => <One key={`${kind} ${one.subject}`} trouble={one} />),
-                    shown.length === 0 || more === 0 ? null : (
-                        <li key={kind} class="soft">
-                            And {count(more)} more like this.
-                        </li>
-                    ),
-                ]
-            })}
-        </ul>
+        <Item of={trouble} next={next === undefined ? null : <a href={next.address}>{term(next.words)}</a>}>
+            {subject === '' ? null : (
+                <>
+                    <a href={pageOf(trouble)}>
+                        <bdi>{subject}</bdi>
+                    </a>
+                    {lasting(trouble.since)}:{' '}
+                </>
+            )}
+            {term(trouble.text)}
+        </Item>
     )
 }
 
-/** Leaves out the backlogs of the publishers that the page shows in another place. */
-export function Troubles(props: { list: TroubleList; shownElsewhere: number[] }) {
-    const { list } = props
-    const without = new Set(list.data.filter((one) => !needsDecision(one) && props.shownElsewhere.includes(one.publisher ?? 0)))
-    const kinds = list.counts.filter(({ kind }) => list.data.some((one) => one.kind === kind && !without.has(one)))
-    const grave = kinds.filter((one) => one.severity !== 'info')
-    const notes = kinds.filter((one) => one.severity === 'info')
-    if (kinds.length === 0) return null
+function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => void }) {
+    const { host } = trouble
+    const isOne = trouble.publishers === 1
+    const [action, words] = remedies[trouble.kind] ?? []
+    const remedy =
+        action === undefined || isOne || !may('operate') ? null : (
+            <button type="button" class="link" onClick={() => ask({ host, action })}>
+                {words}
+            </button>
+        )
+    return (
+        <Item of={trouble} next={remedy}>
+            <a href={isOne || trouble.kind === 'ambiguous' ? pageOf(trouble) : hostPage(host)}>
+                <b>
+                    <bdi>{host}</bdi>
+                </b>
+                {isOne ? ` (${trouble.topic})` : ''}
+            </a>
+            : {term(isOne ? trouble.text : `${trouble.cause}.`)} {term(extent(trouble))}
+            {lasting(trouble.since)}.
+        </Item>
+    )
+}
+
+/** All nodes store the same, so their disks fill together: that is told once. */
+function OtherDisks({ of: others }: { of: Trouble[] }) {
+    return (
+        <li class="soft" data-kind="disk_low">
+            <a href="cluster">
+                Room is also short on {others.length === 1 ? 'node' : 'nodes'} {listed(others.map((one) => one.node ?? 0))}.
+            </a>
+        </li>
+    )
+}
+
+function Kind(props: { list: TroubleList; of: TroubleList['counts'][number]; ask: (asked: Asked) => void }) {
+    const { list, of } = props
+    const hosts = list.hosts?.filter((one) => one.kind === of.kind).slice(0, shownOfKind) ?? []
+    const own = hosts.length > 0 ? [] : list.data.filter((one) => one.kind === of.kind)
+    const isDisk = of.kind === 'disk_low'
+    const shown = own.slice(0, !isDisk ? shownOfKind : list.data.some((one) => one.kind === 'disk_full') ? 0 : 1)
+    const more = hosts.reduce((rest, one) => rest - one.publishers, of.count - shown.length)
+    const others = `And ${count(more)} more like this.`
+    return (
+        <>
+            {hosts.map((one) => (
+                <Host key={`${one.host} ${one.cause}`} trouble={one} ask={props.ask} />
+            ))}
+            {shown.map((one) => (
+                <One key={one.subject} trouble={one} list={list} />
+            ))}
+            {more <= 0 ? null : isDisk ? (
+                <OtherDisks of={own.slice(shown.length)} />
+            ) : (
+                <li class="soft">
+                    {hosts[0] === undefined ? others : <a href={pageOf(hosts[0]) === 'dead' ? 'dead' : 'publishers'}>{others}</a>}
+                </li>
+            )}
+        </>
+    )
+}
+
+export function Troubles({ list }: { list: TroubleList }) {
+    const [asked, setAsked] = useState<Asked | undefined>()
+    const kinds = (areNotes: boolean): preact.ComponentChild[] =>
+        list.counts
+            .filter((one) => (one.severity === 'info') === areNotes)
+            .map((one) => <Kind key={one.kind} list={list} of={one} ask={setAsked} />)
+    const [grave, notes] = [kinds(false), kinds(true)]
+    if (list.counts.length === 0 && asked === undefined) return null
     return (
         <section aria-label="Troubles">
             {grave.length === 0 ? null : (
@@ -82,15 +145,16 @@ export function Troubles(props: { list: TroubleList; shownElsewhere: number[] })
                     <div class="head">
                         <h2>Needs attention</h2>
                     </div>
-                    <List list={list} kinds={grave} without={without} />
+                    <ul class="troubles">{grave}</ul>
                 </>
             )}
             {notes.length === 0 ? null : (
                 <details>
                     <summary class="soft">Notes</summary>
-                    <List list={list} kinds={notes} without={without} />
+                    <ul class="troubles">{notes}</ul>
                 </details>
             )}
+            {asked === undefined ? null : <HostDialog {...asked} onClose={() => setAsked(undefined)} />}
         </section>
     )
 }

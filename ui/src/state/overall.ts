@@ -77,6 +77,7 @@ export function useHealth(): Health {
         cluster: may('read') && seesAll.value ? cluster.data.value : undefined,
         refused: refused?.status === 503 ? refusal(refused.message) : undefined,
         troubles: troubles?.data,
+        hosts: troubles?.hosts,
         isCustomer: isCustomer.value,
     })
 }

@@ -12,7 +12,7 @@ export interface Place {
 const base = new URL(document.baseURI)
 
 function read(address: URL | Location = location): Place {
-    const path = address.pathname.startsWith(base.pathname)
+    const path = `${address.pathname}/`.startsWith(base.pathname)
         ? address.pathname.slice(base.pathname.length)
         : address.pathname.slice(1)
     return {

@@ -1,10 +1,11 @@
 /* The line on top of every page: the worst of the node's troubles. The page itself only knows when
  * it cannot get that list. Plain data in, sentences out. */
-import type { Cluster, Trouble } from '../api/schema.ts'
+import type { Cluster, HostTrouble, Trouble } from '../api/schema.ts'
 import { moment, type Zone } from './duration.ts'
 import { inCustomersWords } from './portal.ts'
 import type { Mark, Tone } from './reason.ts'
 import { list } from './sentence.ts'
+import { extent } from './troubles.ts'
 
 export interface Health {
     mark: Mark
@@ -25,6 +26,7 @@ export interface Seen {
     refused: string | undefined
     /** The worst first; undefined: the list is not known. */
     troubles: Trouble[] | undefined
+    hosts?: HostTrouble[] | undefined
     isCustomer?: boolean
 }
 
@@ -54,6 +56,10 @@ export function subjectOf({ subject }: Trouble, isCustomer: boolean): string {
 
 /** The line has room for two sentences. */
 function told(trouble: Trouble, seen: Seen, grave: boolean): Health {
+    const group = seen.hosts?.find((one) => one.kind === trouble.kind)
+    if (group !== undefined && seen.isCustomer !== true) {
+        return { ...looks[group.severity], strong: `${group.host}: ${group.cause}.`, rest: `${extent(group)}.`, grave }
+    }
     const text = seen.isCustomer === true ? inCustomersWords(trouble.text) : trouble.text
     const [first = '', second = ''] = text.split(/(?<=\.) /)
     const subject = subjectOf(trouble, seen.isCustomer === true)

@@ -86,7 +86,7 @@ function wasRemoved(member: Member): boolean {
     return member.state_reason?.startsWith('it was removed') === true
 }
 
-/** Says how far a copy is: "1.2 of 4.1 GB, 38 MB a second, 1 min 16 s more". */
+/** Says how far a copy is: "1.2 of 4.1 GiB, 38 MiB a second, 1 min 16 s more". */
 export function copied(progress: NonNullable<Member['progress']>): string {
     const { bytes: done, of, bytes_per_second: rate } = progress
     const [size = '', unit = ''] = bytes(of).split(' ')

@@ -20,12 +20,12 @@ export function rate(value: number): string {
     return separated.format(value)
 }
 
-/** Writes a size in bytes with its unit: 804 B, 18.4 GB. */
+/** Writes a size in bytes with its unit: 804 B, 18.4 GiB, as the node does. */
 export function bytes(value: number): string {
-    const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB']
+    const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
     let unit = 0
-    while (value >= 999.5 && unit < units.length - 1) {
-        value /= 1000
+    while (value >= 1023.5 && unit < units.length - 1) {
+        value /= 1024
         unit++
     }
     const digits = unit > 0 && value < 99.95 ? value.toFixed(1) : value.toFixed(0)

@@ -140,11 +140,23 @@ function readTime(token: Token, now: Date, zone: Zone, times: Times): string | u
     return undefined
 }
 
+/** Returns the words as they were typed, so that a pasted piece of JSON keeps its quotes. Only quotes
+ * around all of it are taken away. */
+function freeText(text: string, words: Token[]): string {
+    const [only] = words
+    if (words.length === 1 && only?.name === undefined && only?.quoted === true) return only.value
+    const pieces = words.map((word, index) => {
+        const between = text.slice(words[index - 1]?.end ?? word.start, word.start)
+        return (between.trim() === '' ? between : ' ') + text.slice(word.start, word.end)
+    })
+    return pieces.join('')
+}
+
 /** Reads what was typed. */
 export function parse(text: string, now: Date, zone: Zone): Parsed {
     const parameters: [string, string][] = []
     const faults: Fault[] = []
-    const words: string[] = []
+    const words: Token[] = []
     const seen = new Set<string>()
     const times: Times = new Map()
     let publisherNamed: string | undefined
@@ -159,8 +171,10 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         const fault = (detail: string): void => {
             faults.push({ token, detail })
         }
-        if (name === undefined) {
-            words.push(value)
+        // A pasted string may hold anything, also what looks like a qualifier.
+        const isInString = (text.slice(0, token.start).replace(/\\./g, '').split('"').length % 2 === 0) && text.includes('"', token.start)
+        if (name === undefined || !isQualifier(name) || isInString) {
+            words.push(token)
             continue
         }
         if (seen.has(name) && !repeatable.has(name)) {
@@ -169,7 +183,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         }
         seen.add(name)
         if (value === '') fault(`What should ${name} be?`)
-        else if (name === 'id') words.push(text.slice(token.start, token.end))
+        else if (name === 'id') words.push(token)
         else if (plain.has(name)) parameters.push([name, value])
         else if (name === 'publisher') {
             if (/^\d+$/.test(value)) parameters.push(['publisher', value])
@@ -181,13 +195,13 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
             else fault(`There is no state ${value}.`)
         } else if (name.startsWith('attr.')) parameters.push([name, value])
         else if (name.startsWith('/')) parameters.push([`field.${name}`, value])
-        else if (isQualifier(name)) {
+        else {
             const wrong = readTime(token, now, zone, times)
             if (wrong !== undefined) fault(wrong)
-        } else words.push(text.slice(token.start, token.end))
+        }
     }
     for (const [name, at] of times) parameters.push([name, at.toISOString()])
-    if (words.length > 0) parameters.push(['q', words.join(' ')])
+    if (words.length > 0) parameters.push(['q', freeText(text, words)])
     return { parameters, faults, opens: undefined, publisherNamed }
 }
 
@@ -228,9 +242,8 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
         if (name === 'q') {
             // Without quotes it would open that message.
             if (isPublicId(value)) return [`"${value}"`]
-            const [word, ...more] = tokens(value)
-            const alone = more.length === 0 && word?.name === undefined && word?.value === value
-            return [alone ? value : inQuotes(value)]
+            const staysSo = parse(`${value} key:"a b"`, now, zone).parameters.join('\n') === `key,a b\nq,${value}`
+            return [staysSo && parse(value, now, zone).opens === undefined ? value : inQuotes(value)]
         }
         if (isQualifier(name)) {
             return [`${name}:${quoted(value)}`]

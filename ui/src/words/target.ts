@@ -2,6 +2,7 @@
 
 export interface Named {
     id: number
+    name?: string | null
     topic: string
     target: string
     description?: string | null
@@ -44,7 +45,7 @@ export function destination(target: string, number: string): string {
 
 /** Writes a publisher's name as plain text, for titles of windows and labels. */
 export function publisherName(publisher: Named): string {
-    return `${publisher.topic} → ${place(publisher.target)}`
+    return `${publisher.name == null ? '' : `${publisher.name}: `}${publisher.topic} → ${place(publisher.target)}`
 }
 
 /** Returns the address of a topic's page. `topics/new` alone is the form for a new one, and

@@ -89,7 +89,7 @@ test('what a node does is said of each', async (t) => {
     await page.route('**/api/cluster*', (route) => route.fulfill({ json: told }))
     await press(page, 'Cluster', 'link')
     await page.getByRole('row', { name: /Set aside.*it lacks entries/ }).waitFor()
-    await page.getByRole('row', { name: /Gets a copy.*1\.2 of about 4 GB, 40 MB a second, 1 min 10 s more/ }).waitFor()
+    await page.getByRole('row', { name: /Gets a copy.*1\.1 of about 3\.7 GiB, 38\.1 MiB a second, 1 min 10 s more/ }).waitFor()
     assert.equal(await page.getByRole('progressbar', { name: 'Copy for node 3' }).getAttribute('value'), '1200000000')
 })
 

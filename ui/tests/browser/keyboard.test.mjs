@@ -44,11 +44,12 @@ test('a stuck publisher is found and helped by keys alone', async (t) => {
     await until('an open circuit', async () => (await state()).state === 'circuit_open')
 
     const page = await visit(t, '', { as: 'operate' })
-    await page.getByRole('table', { name: 'Held up' }).waitFor()
+    await says(page, 'Needs attention')
     await page.keyboard.press('Tab')
     await page.keyboard.press('Enter') // Skip to the page.
-    await reach(page, 'Tab', /^(Circuit open|Paused|Throttled|Behind|Catches up|Fails|Retries|Rejected)/)
-    await page.keyboard.press('ArrowUp')
+    await page.keyboard.type('gp')
+    await page.getByRole('table', { name: 'Publishers' }).waitFor()
+    await page.keyboard.press('j')
     await reach(page, 'ArrowDown', /keys/)
     await page.keyboard.press('Enter')
     await page.getByRole('heading', { name: /^keys to/ }).waitFor()

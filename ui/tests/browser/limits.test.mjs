@@ -8,7 +8,7 @@ test('a nearly full topic says so, and can be told to drop its oldest messages',
     await cluster.api('POST', '/api/topics', { name: 'readings', max_backlog_bytes: 10_000, when_full: 'refuse' })
     await cluster.api('POST', '/api/messages', { topic: 'readings', payload: 'x'.repeat(9500) })
     const page = await open(t, cluster.nodes[0].url, 'topics')
-    await says(page, / of 10(\.0)?\skB/i)
+    await says(page, / of 9\.8\sKiB/i)
     await press(page, 'readings', 'link')
     await says(page, /nearly full: messages that do not fit are refused/)
     await says(page, 'removes nothing early')

@@ -70,8 +70,8 @@ const subjects = {
         nightly: true,
         most: 101,
         begin: topicWithMessage,
-        add: (at, n) => publisher(at, `n${n}`, { active: false }),
-        lists: [{ address: '', rows: table('Held up'), none: 'No publishers yet.', size: 100, rest: 'More may be held up.' }],
+        add: (at, n) => publisher(at, '', { target: `http://n${n}.invalid/`, active: false }),
+        lists: [{ address: '', rows: 'li[data-kind=publisher_paused]', none: null, number: null, size: 5, rest: 'And 96 more like this.' }],
     },
     'publishers with an ambiguous delivery': {
         nightly: true,
@@ -83,7 +83,6 @@ const subjects = {
         },
         lists: [
             { address: 'dead', rows: section('doubt'), none: 'There are none.', size: 100, more: 'Show more' },
-            { address: '', rows: 'li[data-kind=ambiguous]', none: null, number: null, size: 5, rest: 'And 96 more like this.' },
         ],
         ready: async ({ cluster }, n) => (await cluster.api('GET', '/api/publishers?limit=1')).totals.ambiguous === n,
     },

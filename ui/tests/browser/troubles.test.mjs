@@ -1,7 +1,7 @@
 /* The line on top and the Overview show the node's list of troubles, for as long as it has them. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { until } from '../cluster.mjs'
+import { Receiver, until } from '../cluster.mjs'
 import { open, press, says, startCluster } from '../world.mjs'
 
 test('the page has each trouble of the list, and is healthy without them', async (t) => {
@@ -23,14 +23,15 @@ test('the page has each trouble of the list, and is healthy without them', async
         return list
     })
     await page.locator('.health', { hasText: `Topic drops: ${data[0].text} And 2 more troubles` }).waitFor()
-    for (const { kind, text, command } of data.slice(0, 2)) {
-        await page.locator(`[data-kind=${kind}]`, { hasText: text }).getByText(command).waitFor()
+    for (const { kind, text } of data.slice(0, 2)) {
+        await page.locator(`[data-kind=${kind}]`, { hasText: text }).getByRole('link').waitFor()
     }
-    await page.getByRole('table', { name: 'Held up' }).getByText('Paused').first().waitFor()
+    await page.locator('[data-kind=publisher_paused]').getByRole('link', { name: '127.0.0.1:1 (drops)' }).waitFor()
     await page.getByText('Notes').click()
-    await says(page, data[3].command)
+    await page.getByRole('link', { name: 'Add a publisher' }).waitFor()
+    assert.doesNotMatch(await page.locator('main').innerText(), /postoffice /)
 
-    // A publisher that catches up can have dead letters too, of which its row says nothing.
+    // A leader of 0.5.0 names no hosts.
     const dead = { kind: 'dead_letters', severity: 'warning', text: '1 message was given up.' }
     const json = { data: [{ ...data[2], ...dead }], counts: [{ ...dead, count: 1 }] }
     await page.route('**/api/troubles', (route) => route.fulfill({ json }))
@@ -47,4 +48,65 @@ test('the page has each trouble of the list, and is healthy without them', async
     await cluster.api('PATCH', '/api/topics/full', { max_backlog_bytes: 100_000 })
     await says(page, 'Postoffice is healthy.')
     assert.equal(await page.getByText('Needs attention').count(), 0)
+})
+
+test('three broken services are named on the first screen, and each is helped in one dialog', async (t) => {
+    const { cluster, receiver } = await startCluster(1)
+    const [ledger, crm] = [await new Receiver().start(), await new Receiver().start()]
+    t.after(() => [ledger, crm].forEach((one) => one.stop()))
+    ledger.answer('127.0.0.1', 500, 'database is gone')
+    crm.answer('127.0.0.1', 422, 'unknown field')
+    const broken = [ledger.url, 'http://127.0.0.1:1', crm.url]
+    const hosts = broken.map((url) => new URL(url).host)
+    for (let n = 10; n > 0; n--) {
+        const topic = `t${n}`
+        await cluster.api('POST', '/api/topics', { name: topic })
+        const urls = [...broken, ...Array(5).fill(receiver.url)]
+        const made = (url, index) => ({ topic, name: `${topic}-${index}`, target: `${url}/${index}`, dead_statuses: [422] })
+        await Promise.all(urls.map((url, index) => cluster.api('POST', '/api/publishers', made(url, index))))
+        await cluster.api('POST', '/api/messages', { topic, payload: { order: n, status: 'paid' } })
+    }
+    const page = await open(t, cluster.nodes[0].url, '', { viewport: { width: 1280, height: 720 } })
+    const items = page.locator('.troubles > li')
+    for (const host of hosts) await items.filter({ hasText: new RegExp(`${host}: .* 10 publishers, 10 `) }).waitFor()
+    const kinds = await items.evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom <= 720 && one.dataset.kind))
+    assert.deepEqual(kinds, ['publisher_stuck', 'publisher_stuck', 'dead_letters'])
+    await says(page, 'And 2 more troubles')
+
+    const confirm = async (title, button) => {
+        await press(page.getByRole('dialog', { name: title }), button)
+        await page.getByRole('dialog').waitFor({ state: 'detached' })
+    }
+    const totals = async (query) => (await cluster.api('GET', `/api/publishers?${query}`)).totals
+    crm.answer('127.0.0.1', 200)
+    await press(page, 'Send again…')
+    await confirm(`Send 10 dead letters again to ${hosts[2]}?`, 'Send again')
+    await until('all are sent again', () => crm.got.length === 20)
+
+    await page.goto('')
+    await press(page, hosts[0], 'link')
+    await press(page, 'Pause all…')
+    await confirm(`Pause 10 publishers of ${hosts[0]}?`, 'Pause')
+    assert.equal((await totals('state=paused')).publishers, 10)
+    await press(page, 'Resume all…')
+    await confirm(`Resume 10 publishers of ${hosts[0]}?`, 'Resume')
+    assert.equal((await totals('state=paused')).publishers, 0)
+
+    await page.goto('publishers?q=74')
+    await page.getByRole('row', { name: /t1-\d: .*#74/ }).waitFor()
+    await page.goto('topics')
+    await page.locator('tbody > tr:first-child', { hasText: /^t1 .*The target/ }).waitFor()
+    await page.getByRole('combobox').fill('"order": 7, "status": "paid"')
+    await page.keyboard.press('Enter')
+    await page.locator('tbody > tr:only-child', { hasText: '"order":7' }).waitFor()
+})
+
+test('the pages work below a path that a proxy passes on, beside its own token', async (t) => {
+    const { cluster } = await startCluster(1, ['--advertise-url=http://localhost/po/'])
+    const { token } = await cluster.api('POST', '/api/tokens', { name: 'ada', role: 'admin' })
+    const extraHTTPHeaders = { authorization: `Bearer ${'a'.repeat(3000)}` }
+    const page = await open(t, cluster.nodes[0].url, 'po', { token, extraHTTPHeaders })
+    await says(page, 'Nothing is set up yet.')
+    await page.goto('topics')
+    await says(page, 'No topics yet.')
 })

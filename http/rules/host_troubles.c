@@ -1,0 +1,131 @@
+#include "http/rules/host_troubles.h"
+
+#include "storage/model/target_host.h"
+
+#include <search.h>
+#include <stdio.h>
+
+enum { CAUSE_SIZE = 32 };
+
+static const char *failure_words(const struct attempt *error, char text[CAUSE_SIZE])
+{
+    static const char *const words[ATTEMPT_CLASS_LAST + 1] = {
+        [ATTEMPT_TIMEOUT] = "no answer in time",
+        [ATTEMPT_CONNECT] = "no connection",
+        [ATTEMPT_DNS] = "no address",
+        [ATTEMPT_TLS] = "TLS fails",
+        [ATTEMPT_POLICY] = "address not allowed",
+        [ATTEMPT_EXPIRED] = "messages expired",
+    };
+    if (error->status == 0)
+        return words[error->class] != NULL ? words[error->class] : "no valid answer";
+    snprintf(text, CAUSE_SIZE, "answers %u", error->status);
+    return text;
+}
+
+static const char *cause_words(const struct publisher_view *view, enum cause cause,
+                               char text[CAUSE_SIZE])
+{
+    switch (cause) {
+    case CAUSE_PAUSED:
+        return "paused";
+    case CAUSE_ABSENT:
+        return "does not poll";
+    case CAUSE_CIRCUIT_OPEN:
+        return failure_words(&view->circuit.error, text);
+    case CAUSE_RETRY_AFTER:
+    case CAUSE_THROTTLED:
+        return "takes no more";
+    case CAUSE_RATE_LIMIT:
+        return "at the rate limit";
+    case CAUSE_UNDECIDED:
+    case CAUSE_AMBIGUOUS:
+        return "outcome unknown";
+    case CAUSE_BLOCKED:
+    case CAUSE_FAILING:
+    case CAUSE_REJECTED:
+    case CAUSE_RETRYING:
+    case CAUSE_DEAD:
+        return view->counts.last_error_ms != 0 ? failure_words(&view->counts.last_error, text)
+                                               : "behind";
+    default:
+        return diagnosis_is_replay(view, cause) ? "gets a replay" : "behind";
+    }
+}
+
+static int compare(const void *left, const void *right)
+{
+    const struct host_trouble *a = left, *b = right;
+    int order = a->kind != b->kind ? (int)a->kind - (int)b->kind : strcmp(a->host, b->host);
+    return order != 0 ? order : strcmp(a->cause, b->cause);
+}
+
+static struct host_trouble *find_or_add(struct host_troubles *hosts, struct host_trouble key)
+{
+    struct host_trouble **found = tfind(&key, &hosts->tree, compare);
+    if (found != NULL)
+        return *found;
+    struct host_trouble *added = arena_take(hosts->list->arena, sizeof *added);
+    *added = key;
+    added->host = troubles_print(hosts->list, "%s", key.host);
+    added->cause = troubles_print(hosts->list, "%s", key.cause);
+    tsearch(added, &hosts->tree, compare);
+    return added;
+}
+
+void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
+                         const struct publisher_view *view, const struct diagnosis *diagnosis)
+{
+    struct trouble_list *list = hosts->list;
+    const struct publisher_counts *counts = &view->counts;
+    struct arena scratch = {0};
+    char cause[CAUSE_SIZE];
+    if (list == NULL || kind == TROUBLE_KIND_COUNT)
+        return;
+    struct slice host = target_host(view->publisher.options.target, &scratch);
+    struct host_trouble *trouble = find_or_add(
+        hosts, (struct host_trouble){.kind = kind,
+                                     .host = (const char *)host.data,
+                                     .cause = cause_words(view, diagnosis->cause, cause)});
+    arena_close(&scratch);
+    bool waits = diagnosis_holds(diagnosis);
+    uint64_t since_ms = waits ? counts->oldest_undelivered_ms : 0;
+    trouble->messages += waits                       ? counts->backlog
+                         : kind == TROUBLE_AMBIGUOUS ? counts->ambiguous
+                                                     : counts->dead;
+    if (trouble->publishers++ > 0 &&
+        (since_ms == 0 || (trouble->first.since_ms != 0 && since_ms >= trouble->first.since_ms)))
+        return;
+    trouble->first = (struct trouble_entry){
+        .topic = arena_copy(list->arena, view->publisher.topic),
+        .publisher_id = view->publisher.id,
+        .since_ms = since_ms,
+        .text = troubles_print(list, "%s", diagnosis->text),
+        .detail = arena_copy(list->arena, kind == TROUBLE_DEAD_LETTERS ? counts->last_error.response
+                                                                       : diagnosis->detail),
+        .advice = diagnosis->advice,
+        .command = troubles_print(list, "%s", diagnosis->command)};
+}
+
+static void rank(struct trouble_group *group, const struct host_trouble *trouble)
+{
+    for (uint32_t i = 0; i < group->host_count; i++) {
+        const struct host_trouble *other = group->hosts[i];
+        if (trouble->publishers != other->publishers ? trouble->publishers > other->publishers
+                                                     : compare(trouble, other) < 0) {
+            group->hosts[i] = trouble;
+            trouble = other;
+        }
+    }
+    if (group->host_count < BOUND_TROUBLES)
+        group->hosts[group->host_count++] = trouble;
+}
+
+void host_troubles_end(struct host_troubles *hosts)
+{
+    while (hosts->tree != NULL) {
+        const struct host_trouble *root = *(struct host_trouble **)hosts->tree;
+        rank(&hosts->list->kinds[root->kind], root);
+        tdelete(root, &hosts->tree, compare);
+    }
+}

@@ -1,0 +1,151 @@
+/* `postoffice publisher pause` and `resume` act on one publisher, on those of a host, or on those
+ * that are paused for one reason. */
+#include "publisher.h"
+#include "src/cli/client/client.h"
+#include "src/cli/client/outcome.h"
+#include "src/cli/term/terminal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct batch {
+    const struct invocation *invocation;
+    struct client *client;
+    bool pauses;
+    json_t *body;
+    unsigned long long done;
+    bool failed;
+};
+
+/* One that is paused already keeps its reason, by which it can be told from the others later. */
+static bool is_meant(const struct batch *batch, const json_t *publisher)
+{
+    const char *reason = flag_text(batch->invocation, "reason");
+    bool is_paused = json_is_false(json_object_get(publisher, "active"));
+    if (batch->pauses)
+        return !is_paused;
+    return reason == NULL ||
+           (is_paused && strcmp(json_text_of(publisher, "state_reason"), reason) == 0);
+}
+
+static bool act_on(void *context, const json_t *publisher)
+{
+    struct batch *batch = context;
+    char path[64];
+    if (!is_meant(batch, publisher))
+        return true;
+    snprintf(path, sizeof path, "/api/publishers/%lld/%s", json_count_of(publisher, "id"),
+             batch->pauses ? "pause" : "resume");
+    struct answer answer = client_post(batch->client, path, batch->body);
+    batch->done += answer.status == 200;
+    /* A publisher that was deleted meanwhile is no error. */
+    batch->failed = answer.status != 200 && answer.status != 404;
+    if (batch->failed)
+        client_report(batch->client, batch->invocation, &answer);
+    return !batch->failed;
+}
+
+static int act_on_many(const struct invocation *invocation, bool pauses)
+{
+    struct batch batch = {.invocation = invocation,
+                          .body = flag_body(invocation),
+                          .client = client_new(invocation),
+                          .pauses = pauses};
+    const char *done = pauses ? "paused" : "resumed";
+    bool listed;
+    if (flag_given(invocation, "host")) {
+        json_t *rows = publishers_of_host(invocation, batch.client);
+        for (size_t i = 0; i < json_array_size(rows) && !batch.failed; i++)
+            act_on(&batch, json_array_get(rows, i));
+        listed = rows != NULL;
+        json_decref(rows);
+    } else {
+        listed = client_each_row(batch.client, invocation, "/api/publishers?state=paused", act_on,
+                                 &batch);
+    }
+    if (flag_given(invocation, "json"))
+        printf("{\"%s\":%llu}\n", done, batch.done);
+    else
+        printf("%llu publishers are %s\n", batch.done, done);
+    json_decref(batch.body);
+    client_free(batch.client);
+    return listed && !batch.failed ? STATUS_DONE : STATUS_FAILED;
+}
+
+/* ---- pause ---- */
+
+static void show_paused(const struct invocation *invocation, const json_t *data)
+{
+    outcome_print(data, "publisher %s is paused; %lld messages wait for it",
+                  argument_at(invocation, 0), json_count_of(data, "backlog"));
+}
+
+static int pause_it(struct invocation *invocation)
+{
+    if (publisher_host_is_given(invocation))
+        return act_on_many(invocation, true);
+    struct encoder path = publisher_path(invocation, "/pause");
+    return client_ask(invocation, "POST", &path, flag_body(invocation), show_paused);
+}
+
+static const struct flag pause_flags[] = {
+    {.name = "reason",
+     .kind = FLAG_TEXT,
+     .value = "TEXT",
+     .place = PLACE_BODY,
+     .help = "reason for the pause, shown with the publisher"},
+    {.include = host_flag},
+    {.name = NULL},
+};
+
+const struct subcommand command_publisher_pause = {
+    .name = "pause",
+    .summary = "hold a publisher's messages until it is resumed",
+    .arguments = "[ID]",
+    .flags = pause_flags,
+    .example = "postoffice publisher pause 3 --reason 'release of the shop'\n"
+               "postoffice publisher pause --host crm.example.com",
+    .uses_api = true,
+    .list_command = list_publishers_command,
+    .run = pause_it,
+};
+
+/* ---- resume ---- */
+
+static void show_resumed(const struct invocation *invocation, const json_t *data)
+{
+    outcome_print(data, "publisher %s is resumed: its state is %s", argument_at(invocation, 0),
+                  json_text_of(data, "state"));
+}
+
+static int run(struct invocation *invocation)
+{
+    bool many = flag_given(invocation, "reason") || flag_given(invocation, "host");
+    if (many == (argument_at(invocation, 0) != NULL))
+        usage_error(invocation, "name either one publisher or --reason TEXT or --host HOST");
+    if (many)
+        return act_on_many(invocation, false);
+    struct encoder path = publisher_path(invocation, "/resume");
+    return client_ask(invocation, "POST", &path, NULL, show_resumed);
+}
+
+static const struct flag flags[] = {
+    {.name = "reason",
+     .kind = FLAG_TEXT,
+     .value = "TEXT",
+     .help = "instead of ID: all publishers that are paused for exactly this reason"},
+    {.include = host_flag},
+    {.name = NULL},
+};
+
+const struct subcommand command_publisher_resume = {
+    .name = "resume",
+    .summary = "resume the deliveries of a paused publisher",
+    .arguments = "[ID]",
+    .flags = flags,
+    .example = "postoffice publisher resume 3\n"
+               "postoffice publisher resume --reason 'release of the shop'",
+    .uses_api = true,
+    .list_command = list_publishers_command,
+    .run = run,
+};

@@ -1,0 +1,311 @@
+/* `postoffice replay start` counts, asks, and starts the replay of a publisher, or one for each
+ * publisher of a host. */
+#include "publisher.h"
+#include "replay.h"
+#include "search.h"
+#include "src/cli/client/outcome.h"
+#include "src/cli/term/terminal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static bool discards(const struct invocation *invocation)
+{
+    const char *action = flag_text(invocation, "action");
+    return action != NULL && strcmp(action, "discard") == 0;
+}
+
+static bool asks(const struct invocation *invocation)
+{
+    return !flag_given(invocation, "dry-run") && !flag_given(invocation, "force") &&
+           outcome_is_interactive();
+}
+
+/* ---- Words ---- */
+
+/* Appends "1300 messages", and on a terminal " (1241 delivered, 59 dead)". */
+static void add_count(struct encoder *out, const json_t *data)
+{
+    long long matched = json_count_of(data, "matched");
+    json_t *count, *states = terminal_is_output() ? json_object_get(data, "states") : NULL;
+    const char *state, *before = " (";
+    encoder_print(out, "%s%lld message%s",
+                  json_is_false(json_object_get(data, "complete")) ? "at least " : "", matched,
+                  matched == 1 && terminal_is_output() ? "" : "s");
+    json_object_foreach(states, state, count)
+    {
+        encoder_print(out, "%s%lld ", before, (long long)json_integer_value(count));
+        terminal_escape(out, slice_text(state));
+        before = ", ";
+    }
+    if (json_object_size(states) > 0)
+        encoder_u8(out, ')');
+}
+
+void replay_print_count(const json_t *data, bool is_discard)
+{
+    const json_t *sample = json_object_get(data, "sample");
+    struct encoder count = {0};
+    add_count(&count, data);
+    printf("%s would be %s\n", encoder_text(&count), is_discard ? "discarded" : "sent again");
+    encoder_close(&count);
+    if (json_array_size(sample) > 0) {
+        puts("\nsome of them:");
+        grid_print(message_columns, sample);
+    }
+}
+
+static void warn_of_filter(const json_t *data)
+{
+    if (json_count_of(data, "outside_filter") > 0)
+        fprintf(stderr,
+                "warning: the publisher's filter excludes %lld of the messages; --apply-filter "
+                "leaves them out\n",
+                json_count_of(data, "outside_filter"));
+}
+
+static void show_started(const struct invocation *invocation, const json_t *data)
+{
+    if (!asks(invocation))
+        warn_of_filter(data);
+    if (flag_given(invocation, "dry-run")) {
+        replay_print_count(data, discards(invocation));
+        return;
+    }
+    outcome_print(data, "replay %lld has started", json_count_of(data, "id"));
+    fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n", json_count_of(data, "id"));
+}
+
+/* ---- Counting and asking ---- */
+
+static bool may_match(const json_t *count)
+{
+    return json_count_of(count, "matched") > 0 || json_is_false(json_object_get(count, "complete"));
+}
+
+static void add_member(json_t *sum, const json_t *part, const char *name)
+{
+    json_object_set_new(sum, name,
+                        json_integer(json_count_of(sum, name) + json_count_of(part, name)));
+}
+
+static json_t *sum_new(void)
+{
+    return json_pack("{s:i, s:i, s:b, s:{}, s:i}", "matched", 0, "outside_filter", 0, "complete",
+                     true, "states", "publishers", 0);
+}
+
+/* Adds a dry run to `sum`, and limits `body` to the messages that were counted. */
+static bool count(const struct invocation *invocation, struct client *client, const char *path,
+                  json_t *body, json_t *sum)
+{
+    const char *state;
+    json_t *value;
+    json_object_set_new(body, "dry_run", json_true());
+    struct answer answer = client_post(client, path, body);
+    json_object_del(body, "dry_run");
+    if (answer.status != 200) {
+        client_report(client, invocation, &answer);
+        return false;
+    }
+    const json_t *data = json_object_get(answer.json, "data");
+    json_t *states = json_object_get(data, "states");
+    add_member(sum, data, "matched");
+    add_member(sum, data, "outside_filter");
+    json_object_foreach(states, state, value)
+        add_member(json_object_get(sum, "states"), states, state);
+    json_object_set_new(sum, "publishers",
+                        json_integer(json_count_of(sum, "publishers") + may_match(data)));
+    if (json_is_false(json_object_get(data, "complete")))
+        json_object_set_new(sum, "complete", json_false());
+    if (json_is_integer(json_object_get(data, "last_id")))
+        json_object_set(body, "to", json_object_get(data, "last_id"));
+    return true;
+}
+
+/* Returns STATUS_CONTINUE, or the exit status if nothing is to be sent. */
+static int confirm(const struct invocation *invocation, const json_t *sum, const char *where)
+{
+    struct encoder counted = {0}, by = {0};
+    if (!may_match(sum)) {
+        fputs("there are no such messages to send again\n", stderr);
+        return flag_given(invocation, "json") ? STATUS_CONTINUE : STATUS_DONE;
+    }
+    add_count(&counted, sum);
+    if (json_count_of(sum, "publishers") > 1)
+        encoder_print(&by, ", by %lld publishers", json_count_of(sum, "publishers"));
+    bool agreed =
+        !asks(invocation) ||
+        outcome_confirm("Send %s again to %s%s?", encoder_text(&counted), where, encoder_text(&by));
+    encoder_close(&counted);
+    encoder_close(&by);
+    if (!agreed)
+        fputs("nothing was sent\n", stderr);
+    return agreed ? STATUS_CONTINUE : STATUS_FAILED;
+}
+
+/* ---- One publisher ---- */
+
+static int send_ask(const struct invocation *invocation, struct client *client, const char *path,
+                    json_t *body)
+{
+    struct encoder own = publisher_path(invocation, NULL);
+    json_t *sum = sum_new();
+    int status = STATUS_FAILED;
+    if (count(invocation, client, path, body, sum)) {
+        struct answer answer = client_call(
+            client, &(struct client_request){.method = "GET", .path = encoder_text(&own)});
+        warn_of_filter(sum);
+        if (answer.status == 200)
+            status = confirm(invocation, sum,
+                             json_text_of(json_object_get(answer.json, "data"), "target"));
+        else
+            client_report(client, invocation, &answer);
+    }
+    json_decref(sum);
+    encoder_close(&own);
+    return status;
+}
+
+static int start_one(const struct invocation *invocation)
+{
+    struct encoder path = publisher_path(invocation, "/replay");
+    json_t *body = flag_body(invocation);
+    int status = STATUS_CONTINUE;
+    if (asks(invocation)) {
+        struct client *client = client_new(invocation);
+        status = (discards(invocation) ? discard_ask : send_ask)(invocation, client,
+                                                                 encoder_text(&path), body);
+        client_free(client);
+    }
+    if (status == STATUS_CONTINUE)
+        return client_ask(invocation, "POST", &path, body, show_started);
+    json_decref(body);
+    encoder_close(&path);
+    return status;
+}
+
+/* ---- A host ---- */
+
+/* Fills `bodies`, by path, for the publishers that have such messages. */
+static bool count_host(const struct invocation *invocation, struct client *client, json_t *bodies,
+                       json_t *sum)
+{
+    json_t *publishers = publishers_of_host(invocation, client);
+    bool good = publishers != NULL;
+    for (size_t i = 0; good && i < json_array_size(publishers); i++) {
+        char path[64];
+        json_t *body = flag_body(invocation);
+        snprintf(path, sizeof path, "/api/publishers/%lld/replay",
+                 json_count_of(json_array_get(publishers, i), "id"));
+        good = count(invocation, client, path, body, sum);
+        if ((size_t)json_count_of(sum, "publishers") > json_object_size(bodies))
+            json_object_set(bodies, path, body);
+        json_decref(body);
+    }
+    json_decref(publishers);
+    warn_of_filter(sum);
+    return good;
+}
+
+static void print_json(const json_t *data)
+{
+    json_t *whole = json_pack("{s:O}", "data", data);
+    char *text = json_tree_text(whole);
+    answer_print(&(struct answer){.body = slice_text(text)});
+    free(text);
+    json_decref(whole);
+}
+
+static int start_each(const struct invocation *invocation, struct client *client, json_t *bodies)
+{
+    json_t *body, *started = json_array();
+    const char *path;
+    json_object_foreach(bodies, path, body)
+    {
+        struct answer answer = client_post(client, path, body);
+        json_t *data = json_object_get(answer.json, "data");
+        if (answer.status != 202) {
+            client_report(client, invocation, &answer);
+            break;
+        }
+        json_array_append(started, data);
+        if (!flag_given(invocation, "json"))
+            printf("replay %lld has started for publisher %lld\n", json_count_of(data, "id"),
+                   json_count_of(data, "publisher"));
+    }
+    if (flag_given(invocation, "json"))
+        print_json(started);
+    else
+        outcome_hint("`postoffice replay cancel --host %s' stops them",
+                     flag_text(invocation, "host"));
+    int status = json_array_size(started) == json_object_size(bodies) ? STATUS_DONE : STATUS_FAILED;
+    json_decref(started);
+    return status;
+}
+
+static int start_host(const struct invocation *invocation)
+{
+    if (discards(invocation))
+        usage_error(invocation,
+                    "--host is for sending again: discard for each publisher by itself");
+    struct client *client = client_new(invocation);
+    json_t *bodies = json_object(), *sum = sum_new();
+    int status = STATUS_DONE;
+    if (!count_host(invocation, client, bodies, sum))
+        status = STATUS_FAILED;
+    else if (!flag_given(invocation, "dry-run"))
+        status = confirm(invocation, sum, flag_text(invocation, "host"));
+    else if (flag_given(invocation, "json"))
+        print_json(sum);
+    else
+        replay_print_count(sum, false);
+    if (status == STATUS_CONTINUE)
+        status = start_each(invocation, client, bodies);
+    json_decref(bodies);
+    json_decref(sum);
+    client_free(client);
+    return status;
+}
+
+static int start(struct invocation *invocation)
+{
+    return publisher_host_is_given(invocation) ? start_host(invocation) : start_one(invocation);
+}
+
+static const struct flag flags[] = {
+    {.name = "action",
+     .kind = FLAG_CHOICE,
+     .value = "send|discard",
+     .place = PLACE_BODY,
+     .help = "send: send finished messages again (default). discard: discard undelivered messages"},
+    {.include = replay_filters},
+    {.name = "apply-filter",
+     .since = 5,
+     .kind = FLAG_SWITCH,
+     .place = PLACE_BODY,
+     .help = "with --state filtered: leave out what the publisher's present filter excludes, as "
+             "all other replays do"},
+    {.name = "dry-run",
+     .kind = FLAG_SWITCH,
+     .place = PLACE_BODY,
+     .help = "count them, show some, and change nothing"},
+    {.include = host_flag},
+    {.name = "force", .since = 6, .kind = FLAG_SWITCH, .help = "do not ask first"},
+    {.name = NULL},
+};
+
+const struct subcommand command_replay_start = {
+    .name = "start",
+    .summary = "send a publisher's finished messages again, or discard others",
+    .detail = "A message must match all filters. On a terminal they are counted first, and you are "
+              "asked.",
+    .arguments = "[PUBLISHER]",
+    .flags = flags,
+    .example = "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
+               "postoffice replay start --host crm.example.com --state dead\n"
+               "postoffice replay start 3 --state filtered --apply-filter",
+    .uses_api = true,
+    .list_command = list_publishers_command,
+    .run = start,
+};

@@ -1,0 +1,168 @@
+#include "match.h"
+
+#include "base/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct matcher {
+    /* These map keys to lists of rows. */
+    json_t *present;
+    json_t *former;
+    struct table unclaimed; /* The rows of present publishers, by id. */
+};
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+static uint32_t id_of(const json_t *row)
+{
+    return (uint32_t)json_integer_value(json_object_get(row, "id"));
+}
+
+static bool has_same(const json_t *row, const struct definition *entry, const char *member)
+{
+    return strcmp(text_of(row, member), text_of(entry->state, member)) == 0;
+}
+
+/* ---- Indexes ---- */
+
+/* Frees the key, which may be NULL. */
+static void index_add(json_t *index, char *key, json_t *row)
+{
+    if (key != NULL && json_object_get(index, key) == NULL)
+        json_object_set_new(index, key, json_array());
+    json_array_append(json_object_get(index, key), row);
+    free(key);
+}
+
+/* A file may name a Pub/Sub topic alone, and the node then adds the project. */
+static const char *short_target(const json_t *row)
+{
+    const char *slash = strrchr(text_of(row, "target"), '/');
+    return slash != NULL && strcmp(text_of(row, "type"), "pubsub") == 0 ? slash + 1 : NULL;
+}
+
+/* The row that stands for a topic's forgotten publishers has the topic's name as its key. */
+static json_t *index_of(const json_t *rows)
+{
+    json_t *row, *index = json_object();
+    size_t i;
+    json_array_foreach(rows, i, row)
+    {
+        bool is_forgotten = json_is_null(json_object_get(row, "target"));
+        index_add(index,
+                  is_forgotten ? strdup(text_of(row, "topic")) : definition_key_publisher(row),
+                  row);
+        index_add(index, definition_key_name(row), row);
+        if (short_target(row) == NULL)
+            continue;
+        json_t *shortened = json_copy(row);
+        json_object_set_new(shortened, "target", json_string(short_target(row)));
+        index_add(index, definition_key_publisher(shortened), row);
+        json_decref(shortened);
+    }
+    return index;
+}
+
+/* ---- Matching ---- */
+
+enum { KEYS = 3 };
+
+static const json_t *rows_of(const json_t *index, const struct definition *entry, unsigned key)
+{
+    const char *const keys[KEYS] = {entry->name_key, entry->key, entry->earlier_key};
+    return json_object_get(index, keys[key]);
+}
+
+/* Takes the first of these publishers that is free, or of former ones the latest. */
+static void claim(struct matcher *matcher, struct definition *entry, const json_t *index,
+                  unsigned key)
+{
+    const json_t *rows = rows_of(index, entry, key);
+    size_t count = json_array_size(rows);
+    for (size_t i = 0; i < count && entry->shown == NULL; i++) {
+        const json_t *row = json_array_get(rows, index == matcher->former ? count - 1 - i : i);
+        if (!has_same(row, entry, "topic") || !has_same(row, entry, "type") ||
+            table_get(&matcher->unclaimed, id_of(row)) == NULL)
+            continue;
+        entry->shown = table_get(&matcher->unclaimed, id_of(row));
+        table_set(&matcher->unclaimed, id_of(row), NULL);
+        /* A change needs the whole name of a Pub/Sub topic, which stays in its project. */
+        const char *whole = text_of(row, "target"), *own = text_of(entry->state, "target");
+        if (short_target(row) != NULL && strchr(own, '/') == NULL) {
+            json_t *target = json_sprintf("%.*s%s", (int)(short_target(row) - whole), whole, own);
+            json_object_set(entry->body, "target", target);
+            json_object_set_new(entry->state, "target", target);
+        }
+    }
+}
+
+/* Returns how far a publisher may have delivered. Deleted ones are listed in that order. */
+static size_t reach_of(const json_t *row, const json_t *former)
+{
+    for (size_t i = 0; json_is_true(json_object_get(row, "deleted")) && i < json_array_size(former);
+         i++)
+        if (json_array_get(former, i) == row)
+            return i;
+    return SIZE_MAX;
+}
+
+static void follow(struct definition *entry, const json_t *rows, const json_t *former)
+{
+    const json_t *row;
+    size_t i;
+    json_array_foreach(rows, i, row)
+    {
+        if (has_same(row, entry, "topic") &&
+            (entry->follows == NULL || reach_of(row, former) > reach_of(entry->follows, former)))
+            entry->follows = row;
+    }
+}
+
+static int finish(const struct matcher *matcher, struct definition *entry, const json_t *former,
+                  struct error *error)
+{
+    const json_t *owner = json_array_get(json_object_get(matcher->present, entry->name_key), 0);
+    /* One that belongs to another entry gives the name up. */
+    if (owner != NULL && table_get(&matcher->unclaimed, id_of(owner)) != NULL)
+        return error_set(error, ERR_CONFLICT,
+                         "the name %s belongs to publisher %u of %s, whose topic and type cannot "
+                         "change: rename or delete that first",
+                         text_of(owner, "name"), id_of(owner), text_of(owner, "topic"));
+    if (entry->shown != NULL)
+        return 0;
+    follow(entry, json_object_get(matcher->former, text_of(entry->state, "topic")), former);
+    for (unsigned key = 0; key < KEYS; key++) {
+        follow(entry, rows_of(matcher->former, entry, key), former);
+        /* A short name of Pub/Sub may mean another project. */
+        if (strchr(text_of(entry->state, "target"), '/') != NULL)
+            follow(entry, rows_of(matcher->present, entry, key), former);
+    }
+    return 0;
+}
+
+int match_publishers(struct definitions *wanted, const json_t *publishers, const json_t *former,
+                     struct error *error)
+{
+    struct matcher matcher = {.present = index_of(publishers), .former = index_of(former)};
+    size_t i;
+    json_t *row;
+    int rc = 0;
+    json_array_foreach(publishers, i, row) table_set(&matcher.unclaimed, id_of(row), row);
+    for (i = 0; i < wanted->publisher_count; i++)
+        wanted->publishers[i].shown = wanted->publishers[i].follows = NULL;
+    for (unsigned round = 0; round < 2 * KEYS; round++)
+        for (i = 0; i < wanted->publisher_count; i++)
+            claim(&matcher, &wanted->publishers[i], round < KEYS ? matcher.present : matcher.former,
+                  round % KEYS);
+    for (i = 0; i < wanted->publisher_count && rc == 0; i++)
+        rc = finish(&matcher, &wanted->publishers[i], former, error);
+    json_decref(matcher.present);
+    json_decref(matcher.former);
+    table_close(&matcher.unclaimed);
+    return rc;
+}

@@ -1,0 +1,103 @@
+#include "former_publishers.h"
+
+#include "base/error.h"
+#include "former_targets.h"
+#include "target_mask.h"
+
+int former_publishers_next(struct slice *list, struct former_publisher *ret)
+{
+    enum { HEAD_SIZE = 4 + 1 + 8 };
+    if (list->length < HEAD_SIZE)
+        return list->length == 0 ? ERR_END : ERR_CORRUPT;
+    *ret = (struct former_publisher){
+        .id = get_u32(list->data), .type = list->data[4], .end = get_u64(list->data + 5)};
+    *list = slice_of(list->data + HEAD_SIZE, list->length - HEAD_SIZE);
+    return text_list_next(list, &ret->name) == 0 && text_list_next(list, &ret->target) == 0
+               ? 0
+               : ERR_CORRUPT;
+}
+
+void former_publishers_append(struct encoder *list, struct former_publisher entry)
+{
+    encoder_u32(list, entry.id);
+    encoder_u8(list, (uint8_t)entry.type);
+    encoder_u64(list, entry.end);
+    text_list_add(list, entry.name);
+    text_list_add(list, entry.target);
+}
+
+static void append_masked(struct encoder *list, struct former_publisher entry)
+{
+    struct arena arena = {0};
+    if (entry.type != PUBLISHER_PUBSUB)
+        entry.target = target_mask_path(entry.target, &arena);
+    former_publishers_append(list, entry);
+    arena_close(&arena);
+}
+
+void former_publishers_append_targets(struct encoder *list, uint32_t id, enum publisher_type type,
+                                      struct slice targets)
+{
+    struct former_publisher entry = {.id = id, .type = type};
+    uint64_t until_ms;
+    while (former_targets_next(&targets, &until_ms, &entry.target))
+        if (entry.target.length > 0)
+            append_masked(list, entry);
+}
+
+/* Appends the entries that no later one makes needless, and returns their number. */
+static uint32_t append_distinct(struct encoder *out, struct slice own, uint64_t end)
+{
+    struct former_publisher entry, later;
+    uint32_t count = 0;
+    while (former_publishers_next(&own, &entry) == 0) {
+        bool is_needless = false;
+        for (struct slice rest = own; !is_needless && former_publishers_next(&rest, &later) == 0;)
+            is_needless = slice_equal(entry.target, later.target) &&
+                          (entry.name.length == 0 || slice_equal(entry.name, later.name));
+        entry.end = end;
+        if (!is_needless)
+            former_publishers_append(out, entry);
+        count += !is_needless;
+    }
+    return count;
+}
+
+/* Deleted ones are in the order of their ends, so the last that is forgotten can stand for all. */
+static void append_newest(struct encoder *out, struct slice list, uint32_t count)
+{
+    struct former_publisher entry, forgotten = {0};
+    for (; count > FORMER_PUBLISHERS_MAX && former_publishers_next(&list, &entry) == 0; count--)
+        if (entry.end != 0)
+            forgotten =
+                (struct former_publisher){.id = entry.id, .type = entry.type, .end = entry.end};
+    if (forgotten.id != 0)
+        former_publishers_append(out, forgotten);
+    encoder_bytes(out, list);
+}
+
+struct slice former_publishers_add(struct slice list, uint32_t id,
+                                   const struct publisher_options *old, struct slice targets,
+                                   uint64_t end, struct arena *arena)
+{
+    struct encoder all = {0}, own = {0}, kept = {0};
+    struct former_publisher entry;
+    uint32_t count = 0;
+    former_publishers_append_targets(&own, id, old->type, targets);
+    while (former_publishers_next(&list, &entry) == 0) {
+        former_publishers_append(entry.id == id ? &own : &all, entry);
+        count += entry.id != id;
+    }
+    append_masked(
+        &own, (struct former_publisher){.id = id,
+                                        .type = old->type,
+                                        .name = old->is_customers ? slice_of(NULL, 0) : old->name,
+                                        .target = old->target});
+    count += append_distinct(&all, encoder_slice(&own), end);
+    append_newest(&kept, encoder_slice(&all), count);
+    list = arena_copy(arena, encoder_slice(&kept));
+    encoder_close(&all);
+    encoder_close(&own);
+    encoder_close(&kept);
+    return list;
+}

@@ -1,0 +1,22 @@
+/* publisher_name.h - the name that a publisher may have beside its id.
+ *
+ * A name is unique in its *scope*. Customers' publishers have one scope for each topic, so that a
+ * customer neither takes nor learns the names of others. All other publishers share one. The leader
+ * checks that before it proposes a name. Thread: any. */
+#ifndef POSTOFFICE_MODEL_PUBLISHER_NAME_H
+#define POSTOFFICE_MODEL_PUBLISHER_NAME_H
+
+#include "model.h"
+
+#define PUBLISHER_NAME_RULE                                                                        \
+    "1 to 128 characters of A-Z a-z 0-9 . _ - that begin with a letter or digit, and are no "      \
+    "number"
+bool publisher_name_is_valid(struct slice name);
+
+static inline uint32_t publisher_name_scope(uint32_t topic_id,
+                                            const struct publisher_options *options)
+{
+    return options->is_customers ? topic_id : 0;
+}
+
+#endif

@@ -1,0 +1,90 @@
+/* Finds how far a replay is, and what must be kept for it. */
+#include "storage/query/query_replay.h"
+
+#include "storage/query/view.h"
+#include "storage/tables/delivery_row.h"
+
+/* Users sign with the name of a token, which the system's authors cannot have. */
+bool replay_is_paced(const struct replay *replay)
+{
+    return replay->request.action == REPLAY_SEND && token_name_is_valid(replay->asked_by);
+}
+
+/* Adds the publisher's retries that are due to *count, until that is `most`. */
+static int count_due(struct view *view, uint32_t publisher_id, uint64_t now_ms, uint64_t most,
+                     uint64_t *count, struct error *error)
+{
+    struct cursor cursor = {0};
+    struct key prefix = key_of_u32(publisher_id);
+    struct key last = key_of_due(publisher_id, now_ms, UINT64_MAX);
+    int rc =
+        cursor_open_at(&view->transaction, DATABASE_RETRY_DUE, key_slice(&prefix), &cursor, error);
+    while (rc == 0 && *count < most && !key_is_after(cursor.key, key_slice(&last))) {
+        ++*count;
+        rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    return rc == ERR_END ? 0 : rc;
+}
+
+int query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
+                      uint32_t *ret_room, struct error *error)
+{
+    struct progress progress;
+    uint64_t unsettled = replay->matched - replay->done;
+    uint64_t most = unsettled < REPLAY_AHEAD_MAX ? unsettled : REPLAY_AHEAD_MAX;
+    int rc = view_progress(view, replay->publisher_id, &progress, error);
+    if (rc != 0)
+        return rc;
+    uint64_t queued = progress.open_count < most ? progress.open_count : most;
+    progress_close(&progress);
+    rc = count_due(view, replay->publisher_id, now_ms, most, &queued, error);
+    *ret_room = (uint32_t)(REPLAY_AHEAD_MAX - queued);
+    return rc;
+}
+
+int query_replays_need(struct view *view, uint32_t topic_id, uint64_t *ret_position,
+                       struct error *error)
+{
+    struct arena arena = {0};
+    struct replay *replay;
+    struct publisher publisher;
+    uint32_t after = 0, count = 0;
+    int rc = 0;
+    *ret_position = UINT64_MAX;
+    while (!view->has_no_replay && rc == 0 &&
+           (rc = query_replays(view, true, after, 1, &arena, &replay, &count, error)) == 0 &&
+           count > 0) {
+        after = replay->id;
+        rc = view_publisher(view, replay->publisher_id, &arena, &publisher, error);
+        if (rc == 0 && publisher.topic_id == topic_id && replay->request.action == REPLAY_SEND &&
+            replay->cursor < *ret_position)
+            *ret_position = replay->cursor;
+    }
+    view->has_no_replay = rc == 0 && after == 0;
+    arena_close(&arena);
+    return rc;
+}
+
+int view_next_replay(struct view *view, uint32_t publisher_id, struct replay_progress *ret,
+                     struct error *error)
+{
+    struct cursor cursor = {0};
+    struct arena arena = {0};
+    struct key prefix = key_of_u32(publisher_id);
+    struct delivery_row row;
+    struct replay replay;
+    uint64_t due_ms, position;
+    int rc =
+        cursor_open_at(&view->transaction, DATABASE_RETRY_DUE, key_slice(&prefix), &cursor, error);
+    /* A row that is lost only leaves this detail out. */
+    if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
+        key_read_due(cursor.key, &due_ms, &position) == 0 &&
+        delivery_row_get(&view->transaction, publisher_id, position, &row, NULL) == 0 &&
+        row.replay_id != 0 && query_replay(view, row.replay_id, &arena, &replay, NULL) == 0)
+        *ret = (struct replay_progress){
+            .id = replay.id, .done = replay.done, .started_ms = replay.started_ms};
+    cursor_close(&cursor);
+    arena_close(&arena);
+    return rc == ERR_END ? 0 : rc;
+}

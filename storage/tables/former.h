@@ -1,0 +1,19 @@
+/* former.h - reads a topic's row in `former` (storage/model/former_publishers.h).
+ * Thread: the transaction's. */
+#ifndef POSTOFFICE_STORAGE_TABLES_FORMER_H
+#define POSTOFFICE_STORAGE_TABLES_FORMER_H
+
+#include "storage/db/record.h"
+#include "storage/model/former_publishers.h"
+
+/* The list borrows from the store. It is empty if there is no row, or that is lost to damage. */
+int former_get(struct transaction *transaction, uint32_t topic_id, struct slice *ret_list,
+               struct error *error);
+
+/* Finds where a deleted publisher has ended, and counts the stored messages from there on.
+ * *ret_end is 0 if it is not known as deleted. */
+int former_find_end(struct transaction *transaction, uint32_t topic_id,
+                    const struct topic_row *topic, uint32_t publisher_id, uint64_t *ret_end,
+                    uint64_t *ret_later, struct error *error);
+
+#endif

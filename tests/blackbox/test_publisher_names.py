@@ -1,0 +1,145 @@
+"""A publisher's name stands for its id, and a host for all of its publishers."""
+
+import concurrent.futures
+import json
+import re
+
+import pytest
+
+from node import free_port, wait_until
+from receiver import fail, ok
+from terminal import plain, run_on_terminal
+from test_definitions import good, run_at
+from test_feature_level import held_node, wait_level
+from test_monitoring import scrape
+from test_troubles import ROOMY, listed
+
+
+@pytest.fixture
+def node(new_node):
+    made = new_node(ROOMY, "--cluster-name=production")
+    wait_level(made)
+    made.topic()
+    return made
+
+
+def on_terminal(node, *arguments, **options):
+    return plain(run_on_terminal(*arguments, f"--url={node.url}", **options)[1])
+
+
+def create(node, path, name, topic="orders", headers=None):
+    body = {"topic": topic, "target": f"https://crm.example/{path}", "name": name, "active": False}
+    answer = node.post("/api/publishers", body, headers)
+    assert answer.status == 201, answer
+    return answer.json()
+
+
+def rename(node, identity, name, headers=None):
+    return node.request("PATCH", f"/api/publishers/{identity}", {"name": name}, headers).status
+
+
+def test_a_taken_or_invalid_name_is_a_warning_for_a_new_publisher_and_else_an_error(node):
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        made = list(pool.map(lambda path: create(node, path, "crm"), range(8)))
+    (owner,) = [each["data"]["id"] for each in made if each["data"]["name"]]
+    assert sum("taken" in json.dumps(each.get("warnings")) for each in made) == 7
+    for path, name in enumerate(["7", 7, "1.5", "1e3", "-a", "a b", "é", "a" * 129, {}, True], 8):
+        answer = create(node, path, name)
+        assert answer["data"]["name"] is None and answer["warnings"][0]["pointer"] == "/name"
+        assert rename(node, owner, name) == 400
+    node.kill()
+    node.start()
+    assert rename(node, 9, "crm") == 409
+    assert [rename(node, owner, "3pl"), rename(node, 9, "crm")] == [200, 200]
+    node.delete("/api/publishers/9")
+    assert rename(node, 10, "crm") == 200
+
+
+def test_a_name_waits_for_its_level(new_node, tmp_path):
+    node = held_node(new_node, tmp_path)
+    node.topic()
+    answer = create(node, "", "crm")
+    assert "level 7" in answer["warnings"][0]["detail"]
+    assert rename(node, answer["data"]["id"], "crm") == 409
+
+
+def test_customers_names_neither_collide_nor_reveal(node):
+    def token(**body):
+        return node.post("/api/tokens", body).json()["data"]["token"]
+
+    node.token = token(name="root", role="admin")
+    create(node, "own", "crm")
+    for topic in ("ann", "bob"):
+        node.topic(topic)
+        own = {"authorization": f"Bearer {token(name=topic, role='subscribe', topics=[topic])}"}
+        for name in ("crm", "shop"):
+            assert create(node, name, name, topic, own)["data"]["name"] == name
+        assert create(node, "again", "crm", topic, own)["data"]["name"] is None
+        assert len(node.get("/api/publishers?name=crm", headers=own).json()["data"]) == 1
+        given = create(node, "given", None, topic)["data"]["id"]
+        assert {rename(node, given, name, own) for name in ("crm", "free")} == {403}
+    assert "several" in run_at(node, "publisher", "pause", "shop", f"--token={node.token}").stderr
+    assert create(node, "late", "shop")["data"]["name"] == "shop"
+
+
+def test_commands_take_a_name_wherever_they_take_an_id(node, receiver):
+    node.publisher(receiver.url + "/other", name="crm-2", active=False)
+    good(run_at(node, "publisher", "create", "-torders", "--target", receiver.url, "--name=crm"))
+    node.publish(1)
+    node.wait_backlog(2)
+    for command in (
+        "publisher errors @", "explain 1 -p @", "search -p @", "history -p @", "replay list -p @",
+        "audit --subject publisher/@", "replay start @ --dry-run", "publisher discard @ --dry-run",
+    ):
+        by_id, by_name = (run_at(node, *command.replace("@", x).split()) for x in ("2", "crm"))
+        assert good(by_id) == good(by_name)
+        assert "no publisher has" in run_at(node, *command.replace("@", "cr").split()).stderr
+    tested = on_terminal(node, "publisher", "test", "crm")
+    assert re.fullmatch(r"200 from 127.0.0.1:\d+ in \d+ ms.*\n", tested)
+    assert re.search(r"2 +crm +orders +127.0.0.1", on_terminal(node, "publisher", "list"))
+    assert "crm" not in good(run_at(node, "publisher", "list"))
+    for each in ("message discard 1 -p crm-2", "message request 1 -p crm", "publisher delete crm"):
+        good(run_at(node, *each.split()))
+    assert [each["discarded"] for each in node.get("/api/publishers").json()["data"]] == [1]
+
+
+def test_status_names_each_broken_service_and_one_command_helps_it(node, new_receiver):
+    """More publishers fail at one host than troubles of a kind are described."""
+    ledger, crm, well = (new_receiver(each) for each in (fail(500), fail(422), ok))
+    hosts = [f"127.0.0.1:{port}" for port in (ledger.port, free_port(), crm.port, well.port)]
+    for host, count in zip(hosts, (25, 10, 10, 35)):
+        for path in range(count):
+            node.publisher(f"http://{host}/{path}", dead_statuses=[422])
+    node.publish(1)
+    wanted = list(zip(hosts, ("answers 500", "no connection", "answers 422"), (25, 10, 10)))
+
+    def groups():
+        return [(one["host"], one["cause"], one["publishers"]) for one in listed(node)["hosts"]]
+
+    wait_until(lambda: groups() == wanted, "the three are grouped")
+    lines = on_terminal(node, "status").splitlines()
+    assert lines[0] == "production: 1 of 1 node is up and takes messages."
+    for line, (host, cause, count) in zip(lines[2:], wanted):
+        assert re.match(rf"  {host} +{cause} +{count} publishers, {count} ", line), lines
+    assert f'publisher_info{{publisher="1",topic="orders",host="{hosts[0]}"' in scrape(node)
+
+    def paused():
+        return node.get("/api/publishers?state=paused").json()["totals"]["publishers"]
+
+    node.post("/api/publishers/1/pause", {"reason": "for good"})
+    for wrong in ("", hosts[0][:-1]):
+        assert run_at(node, "publisher", "pause", f"--host={wrong}").returncode != 0
+    for verb, count in (("pause", 25), ("resume", 1)):
+        good(run_at(node, "publisher", verb, f"--host={hosts[0]}", "--reason=deploy"))
+        assert paused() == count
+
+    crm.behaviour = ok
+    good(run_at(node, "publisher", "pause", f"--host={hosts[2]}"))
+    told = on_terminal(node, "replay", "start", f"--host={hosts[2]}", answer="y")
+    assert f"Send 10 messages (10 dead) again to {hosts[2]}, by 10 publishers?" in told
+    running = "/api/replays?state=running"
+    wait_until(lambda: all(one["matched"] for one in node.get(running).json()["data"]), "queued")
+    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("1 are still") == 10
+    good(run_at(node, "publisher", "resume", f"--host={hosts[2]}"))
+    crm.wait_requests(20)
+    assert len(well.wait_requests(35)) == 35

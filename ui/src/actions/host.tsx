@@ -1,0 +1,133 @@
+/* Pauses, resumes or replays all publishers of a host. It lists them first, and acts on those alone. */
+import { useEffect, useState } from 'preact/hooks'
+import { ask, askList, newKey } from '../api/request.ts'
+import type { Publisher, PublisherPage } from '../api/schema.ts'
+import { ActionDialog } from '../parts/action-dialog.tsx'
+import { Trouble, useAction } from '../parts/action.tsx'
+import { Name } from '../parts/name.tsx'
+import { refreshAll } from '../state/resource.ts'
+import { go } from '../state/route.ts'
+import { count, counted } from '../words/number.ts'
+
+export type HostAction = 'pause' | 'resume' | 'replay'
+
+interface Step {
+    publisher: Publisher
+    remark: string
+    /** The dead letters of a replay. */
+    matched: number
+    complete: boolean
+    body: Record<string, unknown>
+}
+
+const shown = 10
+
+const explanations: Record<HostAction, string> = {
+    pause: 'Their messages will wait until somebody resumes them, unless they expire or their topic drops them.',
+    resume: 'Their waiting messages are sent, whoever has paused them.',
+    replay: 'They will probably fail again unless something has changed. Each publisher gets a replay, which you can stop.',
+}
+
+async function countDead(publisher: Publisher): Promise<Step> {
+    const path = `api/publishers/${publisher.id}/replay`
+    const { matched, complete, last_id: to } = await ask<{ matched: number; complete: boolean; last_id: number | null }>(path, {
+        method: 'POST',
+        body: { state: 'dead', dry_run: true },
+    })
+    return { publisher, remark: count(matched), matched, complete, body: { state: 'dead', to } }
+}
+
+async function plan(host: string, action: HostAction): Promise<Step[]> {
+    const all = (await askList<PublisherPage>('api/publishers', { host }, Infinity)).value.data
+    if (action !== 'replay') {
+        return all
+            .filter(({ active }) => active === (action === 'pause'))
+            .map((publisher) => {
+                const remark = publisher.active ? `${count(publisher.backlog)} waiting` : (publisher.state_reason ?? '')
+                return { publisher, remark, matched: 0, complete: true, body: {} }
+            })
+    }
+    const steps: Step[] = []
+    for (const publisher of all) if (publisher.dead > 0) steps.push(await countDead(publisher))
+    return steps.filter((step) => step.matched > 0 || !step.complete)
+}
+
+function question(host: string, action: HostAction, steps: Step[] | undefined): string {
+    if (steps === undefined) return `The publishers of ${host}`
+    if (action !== 'replay') return `${action === 'pause' ? 'Pause' : 'Resume'} ${counted(steps.length, 'publisher')} of ${host}?`
+    const letters = counted(steps.reduce((sum, step) => sum + step.matched, 0), 'dead letter')
+    return `Send ${steps.every((step) => step.complete) ? '' : 'more than '}${letters} again to ${host}?`
+}
+
+export function HostDialog(props: { host: string; action: HostAction; onClose: () => void }) {
+    const { host, action } = props
+    const [steps, setSteps] = useState<Step[] | undefined>()
+    const [reason, setReason] = useState('')
+    // Pressed again after a failure, it starts no second replay.
+    const [key] = useState(newKey)
+    const planning = useAction()
+    useEffect(() => {
+        void planning.run(async () => {
+            setSteps(await plan(host, action))
+        })
+    }, [])
+    const all = steps ?? []
+    const carryOut = async (): Promise<void> => {
+        for (const { publisher, body } of all) {
+            await ask(`api/publishers/${publisher.id}/${action}`, {
+                method: 'POST',
+                body: reason === '' ? body : { reason },
+                headers: action === 'replay' ? { 'idempotency-key': `${key}-${publisher.id}` } : {},
+            })
+        }
+        refreshAll()
+        props.onClose()
+        if (action === 'replay') go('replays')
+    }
+    return (
+        <ActionDialog
+            title={question(host, action, steps)}
+            onClose={props.onClose}
+            button={{ pause: 'Pause', resume: 'Resume', replay: 'Send again' }[action]}
+            disabled={all.length === 0}
+            action={carryOut}
+        >
+            <p>{steps === undefined ? 'Counting…' : all.length === 0 ? 'There are none.' : explanations[action]}</p>
+            <Trouble problem={planning.problem} />
+            <ul class="small">
+                {all.slice(0, shown).map(({ publisher, remark }) => (
+                    <li key={publisher.id}>
+                        <Name publisher={publisher} />: <bdi class="soft">{remark}</bdi>
+                    </li>
+                ))}
+                {all.length > shown ? <li>And {count(all.length - shown)} more.</li> : null}
+            </ul>
+            {action !== 'pause' ? null : (
+                <label>
+                    Reason, shown to others
+                    <input class="field" autofocus maxLength={255} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+                </label>
+            )}
+        </ActionDialog>
+    )
+}
+
+const buttons: [HostAction, string][] = [
+    ['pause', 'Pause all…'],
+    ['resume', 'Resume all…'],
+    ['replay', 'Send dead letters again…'],
+]
+
+export function HostActions({ host }: { host: string }) {
+    const [asked, setAsked] = useState<HostAction | undefined>()
+    return (
+        <div class="filters">
+            {buttons.map(([action, words]) => (
+                <button type="button" key={action} onClick={() => setAsked(action)}>
+                    {words}
+                </button>
+            ))}
+            {asked === undefined ? null : <HostDialog host={host} action={asked} onClose={() => setAsked(undefined)} />}
+        </div>
+    )
+}
