@@ -74,22 +74,26 @@ groups:
           description: "/readyz/write?verbose on each node says why."
 
       - alert: PostofficeStoreNearLimit
-        expr: (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.8
+        expr: (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.75 * 0.9
         for: 10m
         labels:
           severity: ticket
         annotations:
           summary: "the store of {{ $labels.instance }} holds {{ $value | humanizePercentage }} of --max-store-bytes"
-          description: "From 90 % on messages are refused with 507. Shorten the retention, or let a target that is down take its backlog."
+          description: "From 90 % on messages are refused with 507. `postoffice status` says what takes the room.{{ with printf `postoffice_publisher_held_bytes{namespace=%q,job=%q}` $labels.namespace $labels.job | query }}{{ with first . }} Publisher {{ .Labels.publisher }} ({{ .Labels.topic }} to {{ .Labels.host }}) holds about {{ .Value | humanize1024 }}B.{{ end }}{{ end }}"
 
+      # The last line is for nodes before 0.6.0.
       - alert: PostofficeDiskNearlyFull
-        expr: postoffice_disk_free_bytes < 2 * postoffice_disk_reserve_bytes
+        expr: >
+          postoffice_disk_room_bytes < postoffice_disk_reserve_bytes
+          or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 3
+          or (postoffice_disk_free_bytes < 2 * postoffice_disk_reserve_bytes unless postoffice_disk_room_bytes)
         for: 5m
         labels:
           severity: page
         annotations:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
-          description: "Below --min-free-bytes messages are refused with 507."
+          description: "Below --min-free-bytes messages are refused with 507.{{ with printf `postoffice_publisher_held_bytes{namespace=%q,job=%q}` $labels.namespace $labels.job | query }}{{ with first . }} Publisher {{ .Labels.publisher }} ({{ .Labels.topic }} to {{ .Labels.host }}) holds about {{ .Value | humanize1024 }}B.{{ end }}{{ end }}"
 
       - alert: PostofficeTopicNearlyFull
         expr: max by (namespace, job, topic) (postoffice_topic_bytes / postoffice_topic_limit_bytes) > 0.9
@@ -167,12 +171,16 @@ groups:
           description: "After that clients refuse to connect. Replace the files of --tls-cert and --tls-key: they are read again by themselves."
 
       - alert: PostofficeClientCertificateExpires
-        expr: min by (namespace, job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        expr: >
+          (min by (namespace, job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          min by (namespace, job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 1h
         labels:
           severity: ticket
         annotations:
-          summary: "the client certificate of publisher {{ $labels.publisher }} expires in {{ $value | humanizeDuration }}"
+          summary: "the client certificate of publisher {{ $labels.publisher }}{{ with $labels.host }} for {{ . }}{{ end }} expires in {{ $value | humanizeDuration }}"
           description: "After that its target refuses the messages of topic {{ $labels.topic }}. Give the publisher a new client_certificate."
 
       - alert: PostofficeStoreDamaged
@@ -185,30 +193,55 @@ groups:
           description: "It was not rebuilt from the other members: there are none, or no majority without it."
 
       - alert: PostofficeBacklogOld
-        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600
+        expr: >
+          (max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) is {{ $value | humanizeDuration }} behind"
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) is {{ $value | humanizeDuration }} behind"
           description: "GET /api/publishers/{{ $labels.publisher }} shows its state and last error."
 
       - alert: PostofficeCircuitOpen
-        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_state{state="circuit_open"} and on (namespace, job, instance) postoffice_raft_is_leader == 1) == 1
+        expr: >
+          (max by (namespace, job, publisher, topic) (postoffice_publisher_state{state="circuit_open"}) == 1)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (postoffice_publisher_state{state="circuit_open"}) == 1
         for: 15m
         labels:
           severity: ticket
         annotations:
-          summary: "the target of publisher {{ $labels.publisher }} ({{ $labels.topic }}) has been down for a quarter of an hour"
+          summary: "the target of publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) has been down for a quarter of an hour"
           description: "Its messages wait and are delivered when a probe succeeds."
 
+      - alert: PostofficePausedLong
+        expr: >
+          (max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds and on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1 unless on (namespace, job, publisher) postoffice_publisher_halted) > 86400)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds and on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1 unless on (namespace, job, publisher) postoffice_publisher_halted) > 86400
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) is paused, and its messages have waited for {{ $value | humanizeDuration }}"
+          description: "They stay in the store until it is resumed. `postoffice publisher show {{ $labels.publisher }}` says who has paused it, and why."
+
       - alert: PostofficeTargetGone
-        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_halted{reason="gone"})
+        expr: >
+          (max by (namespace, job, publisher, topic) (postoffice_publisher_halted{reason="gone"}))
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (postoffice_publisher_halted{reason="gone"})
         for: 5m
         labels:
           severity: ticket
         annotations:
-          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) is paused, because its target answered 410"
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) is paused, because its target answered 410"
           description: "Its messages wait until you run `postoffice publisher resume {{ $labels.publisher }}`, or delete it."
 
       - alert: PostofficeRestoredPaused
@@ -220,20 +253,25 @@ groups:
           summary: "{{ $value }} publishers of {{ $labels.job }} are still paused after a restore"
           description: "`postoffice publisher list --state paused` shows them. Nothing is sent until you resume them."
 
+      # A replay can offset the gauge, and the counter begins anew with each leader.
       - alert: PostofficeDeadLetters
-        expr: max by (namespace, job, publisher, topic) (delta(postoffice_publisher_dead_messages[1h])) > 0
+        expr: >
+          (max by (namespace, job, publisher, topic) (increase(postoffice_publisher_dead_total[1h]) > 0 and postoffice_publisher_dead_messages > 0 or delta(postoffice_publisher_dead_messages[1h]) > 0))
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (increase(postoffice_publisher_dead_total[1h]) > 0 and postoffice_publisher_dead_messages > 0 or delta(postoffice_publisher_dead_messages[1h]) > 0)
         labels:
           severity: ticket
         annotations:
-          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) has new dead letters"
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) has new dead letters"
           description: "GET /api/messages?publisher={{ $labels.publisher }}&state=dead lists them; retry or discard decides."
 
       # A publisher without series of its own shows only in the total.
       - alert: PostofficeDeadLettersUntold
         expr: >
-          max by (namespace, job) (delta(postoffice_dead_messages[1h])) > 0
+          max by (namespace, job) (postoffice_dead_messages - min_over_time(postoffice_dead_messages[1h])) > 0
           and on (namespace, job) postoffice_publishers > 500
-          unless on (namespace, job) delta(postoffice_publisher_dead_messages[1h]) > 0
+          unless on (namespace, job) postoffice_publisher_dead_messages > min_over_time(postoffice_publisher_dead_messages[1h])
         labels:
           severity: ticket
         annotations:
@@ -241,11 +279,15 @@ groups:
           description: "`postoffice publisher list --sort dead` shows which; retry or discard decides."
 
       - alert: PostofficeAmbiguous
-        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
+        expr: >
+          (max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $value | humanize }} deliveries of publisher {{ $labels.publisher }} ({{ $labels.topic }}) wait for a decision"
+          summary: "{{ $value | humanize }} deliveries of publisher {{ $labels.publisher }} ({{ $labels.topic }}{{ with $labels.host }} to {{ . }}{{ end }}) wait for a decision"
           description: "Nobody knows whether the target has them: ask it, then retry or discard (state=ambiguous)."
 
       - alert: PostofficeIdempotencyKeysNearLimit
@@ -263,7 +305,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.instance }} cannot apply all of its file of definitions"
+          summary: "{{ $labels.instance }} differs from its file of definitions"
           description: "`postoffice status` says why. Topics or publishers of the file may be missing."
 
       - alert: PostofficeRecoveryFails

@@ -244,7 +244,7 @@ tests:
               instance: n1
             exp_annotations:
               summary: "the store of n1 holds 85% of --max-store-bytes"
-              description: "From 90 % on messages are refused with 507. Shorten the retention, or let a target that is down take its backlog."
+              description: "From 90 % on messages are refused with 507. `postoffice status` says what takes the room."
 
   # Less than twice the reserve.
   - interval: 1m
@@ -561,7 +561,7 @@ tests:
               job: postoffice
               instance: n1
             exp_annotations:
-              summary: "n1 cannot apply all of its file of definitions"
+              summary: "n1 differs from its file of definitions"
               description: "`postoffice status` says why. Topics or publishers of the file may be missing."
 
   # An application's host is down.
@@ -718,3 +718,80 @@ tests:
             exp_annotations:
               summary: "postoffice has 2 troubles of the kind dropped"
               description: "`postoffice status` names them, each with the next step."
+
+  # A backlog takes three quarters of the room, and is discarded. The file stays as large.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_disk_free_bytes{job="postoffice",instance="n1"}'
+        values: '1536x20'
+      - series: 'postoffice_disk_reserve_bytes{job="postoffice",instance="n1"}'
+        values: '1024x20'
+      - series: 'postoffice_disk_room_bytes{job="postoffice",instance="n1"}'
+        values: '2048x10 9000x9'
+      - series: 'postoffice_store_file_bytes{job="postoffice",instance="n1"}'
+        values: '9000x20'
+      - series: 'postoffice_store_reusable_bytes{job="postoffice",instance="n1"}'
+        values: '1536x10 8488x9'
+      - series: 'postoffice_publisher_held_bytes{job="postoffice",instance="n1",publisher="1",topic="orders",host="crm.example"}'
+        values: '6144x10'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: PostofficeDiskNearlyFull
+        exp_alerts:
+          - exp_labels: {job: postoffice, severity: page, instance: n1}
+            exp_annotations:
+              summary: "the disk of n1 has 2kiB left"
+              description: "Below --min-free-bytes messages are refused with 507. Publisher 1 (orders to crm.example) holds about 6kiB."
+      - eval_time: 12m
+        alertname: PostofficeDiskNearlyFull
+        exp_alerts: []
+
+  # Neither an election nor a replay of old dead letters hides a broken host.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_raft_is_leader{job="postoffice",instance="n1"}'
+        values: '1x8 0 0 1x10'
+      - series: 'postoffice_publisher_info{job="postoffice",instance="n1",publisher="1",topic="orders",host="crm.example"}'
+        values: '1x20'
+      - series: 'postoffice_publisher_state{job="postoffice",instance="n1",publisher="1",topic="orders",state="circuit_open"}'
+        values: '1x20'
+      - series: 'postoffice_publisher_dead_messages{job="postoffice",instance="n1",publisher="1",topic="orders"}'
+        values: '84x5 0x5 23x10'
+      - series: 'postoffice_publisher_dead_total{job="postoffice",instance="n1",publisher="1",topic="orders"}'
+        values: '84x11 107x10'
+    alert_rule_test:
+      - eval_time: 17m
+        alertname: PostofficeCircuitOpen
+        exp_alerts:
+          - exp_labels: {job: postoffice, severity: ticket, publisher: "1", topic: orders, host: crm.example}
+            exp_annotations:
+              summary: "the target of publisher 1 (orders to crm.example) has been down for a quarter of an hour"
+              description: "Its messages wait and are delivered when a probe succeeds."
+      - eval_time: 17m
+        alertname: PostofficeDeadLetters
+        exp_alerts:
+          - exp_labels: {job: postoffice, severity: ticket, publisher: "1", topic: orders, host: crm.example}
+            exp_annotations:
+              summary: "publisher 1 (orders to crm.example) has new dead letters"
+              description: "GET /api/messages?publisher=1&state=dead lists them; retry or discard decides."
+
+  # A forgotten pause.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_publisher_info{job="postoffice",instance="n1",publisher="1",topic="orders",host="crm.example"}'
+        values: '1x70'
+      - series: 'postoffice_publisher_state{job="postoffice",instance="n1",publisher="1",topic="orders",state="paused"}'
+        values: '1x70'
+      - series: 'postoffice_publisher_oldest_undelivered_age_seconds{job="postoffice",instance="n1",publisher="1",topic="orders"}'
+        values: '90000x70'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: PostofficePausedLong
+        exp_alerts: []
+      - eval_time: 65m
+        alertname: PostofficePausedLong
+        exp_alerts:
+          - exp_labels: {job: postoffice, severity: ticket, publisher: "1", topic: orders, host: crm.example}
+            exp_annotations:
+              summary: "publisher 1 (orders to crm.example) is paused, and its messages have waited for 1d 1h 0m 0s"
+              description: "They stay in the store until it is resumed. `postoffice publisher show 1` says who has paused it, and why."
