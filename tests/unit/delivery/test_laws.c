@@ -127,7 +127,7 @@ static void add_trouble(struct run *run, enum kind trouble)
     } else if (trouble == POISON) {
         receiver->poison_percent = (uint32_t)spread(run, 1, 50);
         receiver->rejection = PICK(run, 400, 404, 500, 502);
-        if (receiver->poison_percent <= 33 && receiver->random % 3 == 0)
+        if (run->limit == 0 && receiver->poison_percent <= 33 && receiver->random % 3 == 0)
             receiver->rejection = receiver->refusal == 429 ? 503 : 429;
     } else if (trouble == ONE_POISON) {
         receiver->poison_upto = 1;
@@ -439,6 +439,10 @@ static uint32_t run_beside_plain_sender(uint64_t seed, enum trial_mutant mutant)
 {
     struct run run = {.seed = seed, .dice = {~seed}, .trouble = POISON};
     begin_run(&run);
+    /* Like the plain sender, it gives up no message: that would free a key for further ones. */
+    run.options.max_attempts = 1000;
+    trial_close(&run.trial);
+    trial_open(&run.trial, &run.options, run.healthy);
     struct traffic traffic = {.receiver = run.trial.receiver};
     run.receiver = run.healthy;
     run.trial.mutant = mutant;
