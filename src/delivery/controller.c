@@ -3,8 +3,9 @@
 #include "storage/model/command.h"
 
 enum {
-    /* So many refusals in a row may be bad luck under a limit, and use no attempt. */
+    /* So many refusals in a row may be bad luck, and use no attempt. */
     FREE_REFUSALS = 8,
+    FREE_REFUSALS_OF_LIMIT = 24,
     /* A 503 is "between successes" for so long: more than a limit for each minute needs. */
     PATIENCE_MS_MAX = 75 * 1000,
     PATIENCE_MS_PER_RETRY_SECOND = 2500,
@@ -255,13 +256,16 @@ static enum verdict judge(struct controller *controller, const struct sample *sa
         return VERDICT_MESSAGE;
     }
     bool is_refusal = attempt_means(result->attempt, MEANS_REFUSED);
-    if (attempt_means(result->attempt, MEANS_TIMED_OUT))
+    /* A 504 that comes much sooner than the successes has waited in no queue. */
+    if (attempt_means(result->attempt, MEANS_TIMED_OUT) &&
+        result->attempt->duration_ms > controller->window.latency_ms / 2)
         window_timed_out(&controller->window, window_limits_of(sample->options),
                          &sample->message->request, sample->now_ms);
     if (result->fault == FAULT_UNKNOWN && says_slower(controller, sample)) {
         if (is_refusal)
             refuse(controller, sample);
-        bool counts = controller->is_own && sample->message->past.holds >= FREE_REFUSALS &&
+        uint32_t most = has_limit(controller, sample) ? FREE_REFUSALS_OF_LIMIT : FREE_REFUSALS;
+        bool counts = sample->message->past.holds >= most && controller->is_own &&
                       is_refused_alone(controller, sample);
         return counts ? VERDICT_MESSAGE : VERDICT_SLOWER;
     }

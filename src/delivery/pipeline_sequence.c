@@ -85,7 +85,8 @@ static struct slot *first_from(const struct pipeline *pipeline, uint32_t at)
 /* Under a rate limit or a throttle, slots wait while lower ones are filled again, so they take turns. */
 struct slot *sequence_next_first(const struct pipeline *pipeline)
 {
-    bool is_limited = pipeline->bucket.rate != 0 || !pace_is_free(&pipeline->controller.pace);
+    bool is_limited = pipeline->bucket.rate != 0 ||
+                      controller_throttles(&pipeline->controller, &pipeline->options);
     struct slot *slot = is_limited ? first_from(pipeline, pipeline->turn) : NULL;
     return slot != NULL ? slot : first_from(pipeline, 0);
 }
