@@ -21,7 +21,7 @@ static void add_inboxes(struct request *request, struct trouble_list *list)
         *entry = (struct trouble_entry){
             .topic = name,
             .text = trouble == TROUBLE_TOO_LARGE ? "Its inbox has refused a webhook for its size."
-                                                 : "Its inbox refuses every webhook.",
+                                                 : "Its inbox has refused several webhooks.",
             .advice = "Remove the cause, then have the sender redeliver: some never repeat one.",
             .command = troubles_print(list, "postoffice topic refusals %.*s", (int)name.length,
                                       (const char *)name.data)};
