@@ -1,4 +1,4 @@
-"""Sites and centres of 0.4.0 beside today's. As test_released.py, it needs POSTOFFICE_RELEASED."""
+"""Sites and centres of 0.4.0 and 0.5.0 beside today's. It needs POSTOFFICE_RELEASED."""
 
 from pathlib import Path
 
@@ -7,21 +7,27 @@ import pytest
 from link_line import Line, links, listed, stored
 from node import BINARY, wait_until
 from receiver import Reply
+from released_data import LEVELS
 from test_feature_level import KNOWN, wait_level
 from test_released import FOLDER, needs_released
 from test_restore import backup, restore
 
 pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk, needs_released]
 
-OLD = Path(f"{FOLDER}/0.4.0/postoffice")
+OLD = "the released program"
 
 
-def run(node, binary):
+@pytest.fixture(params=["0.4.0", "0.5.0"])
+def version(request):
+    return request.param
+
+
+def run(node, binary, version=None):
     if node.process is not None:
         assert node.stop() == 0
-    node.binary = binary
+    node.binary = Path(f"{FOLDER}/{version}/postoffice") if binary == OLD else binary
     node.start()
-    level = 5 if binary == OLD else KNOWN
+    level = LEVELS[version] if binary == OLD else KNOWN
     wait_until(lambda: node.get("/api/cluster").json()["data"]["level"] == level, "the level is up")
     return node
 
@@ -33,12 +39,12 @@ def origins(centre):
 
 
 @pytest.fixture
-def pair(new_node):
+def pair(new_node, version):
     """Makes a site and a centre of these programs, and returns them, the line and the link's id."""
     lines = []
 
     def make(*binaries):
-        site, centre = (run(new_node(start=False), binary) for binary in binaries)
+        site, centre = (run(new_node(start=False), binary, version) for binary in binaries)
         lines.append(Line(centre).up())
         site.topic()
         centre.topic()
@@ -71,7 +77,7 @@ def test_versions_pass_messages_once_through_outages_and_both_ways(pair, binarie
 
 
 @pytest.mark.parametrize("site_first", [True, False])
-def test_marks_and_origin_ids_outlast_the_upgrades_of_both_sides(pair, site_first):
+def test_marks_and_origin_ids_outlast_the_upgrades_of_both_sides(pair, version, site_first):
     site, centre, line, publisher = pair(OLD, OLD)
     for number, node in enumerate([site, centre] if site_first else [centre, site]):
         line.loses_all = True
@@ -86,7 +92,7 @@ def test_marks_and_origin_ids_outlast_the_upgrades_of_both_sides(pair, site_firs
     assert site.post(f"/api/publishers/{publisher}/replay", {}).status == 202
     wait_until(lambda: len(origins(centre)) == 6, "the replay has arrived")
     assert sorted(origins(centre)[:3]) == sorted(origins(centre)[3:])
-    assert origins(centre)[0] == listed(site, "orders")[0]["public_id"]
+    assert (origins(centre)[0] == listed(site, "orders")[0]["public_id"]) == (version == "0.4.0")
 
 
 @pytest.mark.parametrize("binary", [OLD, BINARY], ids=["old site", "new site"])
