@@ -252,6 +252,7 @@ struct backend_polled {
     struct pull_answer *answer; /* Only the backend reads it. */
     uint32_t publishers;        /* The token may fetch the requests of so many. */
     uint32_t retry_seconds;     /* There was no room for the poll to wait; 0: there was. */
+    bool has_more;              /* Messages are left that could not be fetched yet. */
 };
 
 struct backend_result {

@@ -194,7 +194,8 @@ static const char *remedy(const struct attempt *error)
     if (error->lacks_descriptors)
         return "Raise the leader's limit of open files.";
     if (error->status == 401 || error->status == 403)
-        return "Check the publisher's credentials.";
+        return "Check the publisher's credentials. Behind an inbox, check that the receiver has "
+               "its secret.";
     if (error->status == 405)
         return "Check the publisher's method and URL.";
     if (error->status == 404 || error->class == ATTEMPT_HTTP_3XX)
@@ -267,9 +268,12 @@ static void describe_absence(struct diagnosis *diagnosis, const struct publisher
 {
     struct slice name = pull_name(view->publisher.options.target);
     char time[TIME_TEXT_SIZE];
-    print(diagnosis->text, "The receiver is absent: the token %.*s has not polled since %s.",
+    print(diagnosis->text,
+          "The receiver is absent: the token %.*s has not polled since %s, or cannot reach its "
+          "service.",
           (int)name.length, (const char *)name.data, time_text(since_ms, time));
-    diagnosis->advice = "Start the receiver with that token, which must have this topic. Waiting "
+    diagnosis->advice = "Start the receiver and its service. It needs that token, which must have "
+                        "this topic. Waiting "
                         "uses no attempts.";
     print(diagnosis->command, "postoffice forward URL");
 }

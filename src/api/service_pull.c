@@ -16,7 +16,8 @@ void service_on_polled(void *context, struct pull_answer *answer)
     struct backend_result result = {.ticket = answer->ticket,
                                     .polled = {.answer = answer,
                                                .publishers = answer->publishers,
-                                               .retry_seconds = answer->retry_seconds}};
+                                               .retry_seconds = answer->retry_seconds,
+                                               .has_more = answer->has_more}};
     service_answer(context, &result);
 }
 

@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/memory.h"
 #include "base/table.h"
+#include "pull_suspects.h"
 
 #include <stdlib.h>
 
@@ -12,6 +13,7 @@ enum {
     BUCKETS = 2048,
     AT_ONCE = 1,      /* A time that has always passed. */
     RETURN_MS = 1000, /* If the client of a poll that was woken takes longer, the next is woken. */
+    LOOK_MS = 100,    /* So often a poll looks again at requests that it may not have yet. */
     TEST_FETCH_MS = 2 * PULL_PATIENCE_MS,
     /* Polls that may not wait are told to pause, because of their token's others or of all. */
     TOKEN_FULL_SECONDS = 1,
@@ -21,6 +23,8 @@ enum {
 struct poll {
     TAILQ_ENTRY(poll) link;
     uint64_t ticket;
+    uint64_t worker;
+    bool tells_reading;
     uint32_t max;
     uint32_t retry_seconds;
     uint64_t fresh_until_ms;
@@ -29,17 +33,21 @@ struct poll {
 
 struct pulled_publisher {
     TAILQ_ENTRY(pulled_publisher) link;
-    struct receiver *receiver;
+    struct pull_receiver *receiver;
     uint32_t id;
     struct slice topic; /* Borrowed from the scheduler. */
     bool is_link;
     bool is_allowed;     /* The receiver's token has the topic. */
     uint64_t refused_ms; /* If not: since when. */
     uint32_t waiting;    /* Requests, without tests. */
+    struct pull_suspects suspects;
+    /* The first and the last of the results in a row that have not reached a service; or 0. */
+    uint64_t unreached_from_ms;
+    uint64_t unreached_upto_ms;
 };
 
-struct receiver {
-    LIST_ENTRY(receiver) link;
+struct pull_receiver {
+    LIST_ENTRY(pull_receiver) link;
     struct timer timer;
     char name[BOUND_TOKEN_NAME + 1];
     struct encoder topics; /* Those of its last poll. */
@@ -52,13 +60,14 @@ struct receiver {
     uint32_t wanted; /* The sum of their `max`. */
     TAILQ_HEAD(, pull_request) waiting;
     uint32_t waiting_count;
-    uint32_t fetched;
+    TAILQ_HEAD(, pull_request) held; /* They were fetched. */
     uint32_t expected;    /* The clients of polls that were woken will take so many, ... */
     uint64_t expected_ms; /* ... by then. */
     bool is_present;
     uint64_t seen_ms;
     uint64_t fetcher;
     uint32_t visit;
+    uint64_t reporter; /* The worker of the last result, until the next poll; or 0. */
 };
 
 struct pull_queue {
@@ -67,11 +76,12 @@ struct pull_queue {
     uint32_t poll_count;
     bool is_stopped;
     uint64_t random;
+    uint64_t unnamed; /* The number of the last worker without a name. */
     struct table publishers;
     struct timer_heap receiver_timers;
     struct timer_heap request_timers;
     LIST_HEAD(, pull_request) requests;
-    LIST_HEAD(, receiver) by_name[BUCKETS];
+    LIST_HEAD(, pull_receiver) by_name[BUCKETS];
     LIST_HEAD(, pull_request) by_receipt[BUCKETS];
 };
 
@@ -83,15 +93,16 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
 
 /* ---- Receivers and their publishers ---- */
 
-static void serve_soon(struct pull_queue *queue, struct receiver *receiver)
+static void serve_soon(struct pull_queue *queue, struct pull_receiver *receiver)
 {
     if (!timer_is_set(&receiver->timer) || receiver->timer.at_ms != AT_ONCE)
         timer_heap_set(&queue->receiver_timers, &receiver->timer, AT_ONCE);
 }
 
-static struct receiver *receiver_of(struct pull_queue *queue, struct slice name, uint64_t now_ms)
+static struct pull_receiver *receiver_of(struct pull_queue *queue, struct slice name,
+                                         uint64_t now_ms)
 {
-    struct receiver *receiver;
+    struct pull_receiver *receiver;
     if (name.length > BOUND_TOKEN_NAME)
         name.length = BOUND_TOKEN_NAME;
     uint64_t bucket = key_hash(name) % BUCKETS;
@@ -104,11 +115,12 @@ static struct receiver *receiver_of(struct pull_queue *queue, struct slice name,
     TAILQ_INIT(&receiver->publishers);
     TAILQ_INIT(&receiver->polls);
     TAILQ_INIT(&receiver->waiting);
+    TAILQ_INIT(&receiver->held);
     LIST_INSERT_HEAD(&queue->by_name[bucket], receiver, link);
     return receiver;
 }
 
-static void receiver_free(struct receiver *receiver)
+static void receiver_free(struct pull_receiver *receiver)
 {
     LIST_REMOVE(receiver, link);
     encoder_close(&receiver->topics);
@@ -117,7 +129,7 @@ static void receiver_free(struct receiver *receiver)
 
 static void set_allowed(struct pulled_publisher *publisher, bool is_allowed)
 {
-    struct receiver *receiver = publisher->receiver;
+    struct pull_receiver *receiver = publisher->receiver;
     uint32_t change = (uint32_t)is_allowed - (uint32_t)publisher->is_allowed;
     receiver->allowed += change;
     receiver->links += publisher->is_link ? change : 0;
@@ -139,11 +151,12 @@ static void forget_publisher(struct pull_queue *queue, struct pulled_publisher *
     TAILQ_REMOVE(&publisher->receiver->publishers, publisher, link);
     serve_soon(queue, publisher->receiver);
     table_set(&queue->publishers, publisher->id, NULL);
+    pull_suspects_close(&publisher->suspects);
     free(publisher);
 }
 
 /* Returns whether one of them has messages for the receiver. */
-static bool wake_publishers(struct pull_queue *queue, const struct receiver *receiver)
+static bool wake_publishers(struct pull_queue *queue, const struct pull_receiver *receiver)
 {
     const struct pulled_publisher *each;
     bool has_messages = false;
@@ -173,7 +186,7 @@ struct demand pull_queue_demand(struct pull_queue *queue, uint32_t publisher_id,
         TAILQ_INSERT_TAIL(&publisher->receiver->publishers, publisher, link);
         table_set(&queue->publishers, publisher_id, publisher);
     }
-    const struct receiver *receiver = publisher->receiver;
+    const struct pull_receiver *receiver = publisher->receiver;
     if (!receiver->is_present || !publisher->is_allowed)
         return (struct demand){.is_absent = true, .visit = receiver->visit};
     uint32_t more =
@@ -194,19 +207,21 @@ static struct pulled_publisher *publisher_of(const struct pull_queue *queue,
 void pull_queue_add(struct pull_queue *queue, struct pull_request *request,
                     const struct delivery_send *send, uint64_t now_ms)
 {
-    struct receiver *receiver = receiver_of(queue, pull_name(send->options->target), now_ms);
+    struct pull_receiver *receiver = receiver_of(queue, pull_name(send->options->target), now_ms);
     *request = (struct pull_request){.epoch = send->epoch,
                                      .publisher_id = send->publisher_id,
                                      .token = send->token,
                                      .is_check = send->check,
                                      .timeout_ms = delivery_timeout_ms(send),
                                      .limit_ms = send->limit_ms == 0 ? 0 : now_ms + send->limit_ms,
+                                     .added_ms = now_ms,
+                                     .is_retry = send->attempt > 1,
                                      .receiver = receiver};
     LIST_INSERT_HEAD(&queue->requests, request, link);
     if (send->test) /* It does not wait behind the backlog. */
-        TAILQ_INSERT_HEAD(&receiver->waiting, request, waiting);
+        TAILQ_INSERT_HEAD(&receiver->waiting, request, of_receiver);
     else
-        TAILQ_INSERT_TAIL(&receiver->waiting, request, waiting);
+        TAILQ_INSERT_TAIL(&receiver->waiting, request, of_receiver);
     receiver->waiting_count++;
     struct pulled_publisher *publisher = publisher_of(queue, request);
     if (publisher != NULL && !send->test)
@@ -220,7 +235,7 @@ void pull_queue_add(struct pull_queue *queue, struct pull_request *request,
 static void stop_waiting(struct pull_queue *queue, struct pull_request *request)
 {
     struct pulled_publisher *publisher = publisher_of(queue, request);
-    TAILQ_REMOVE(&request->receiver->waiting, request, waiting);
+    TAILQ_REMOVE(&request->receiver->waiting, request, of_receiver);
     request->receiver->waiting_count--;
     if (publisher != NULL && request->epoch != 0)
         publisher->waiting--;
@@ -228,14 +243,14 @@ static void stop_waiting(struct pull_queue *queue, struct pull_request *request)
 
 static void remove_request(struct pull_queue *queue, struct pull_request *request)
 {
-    struct receiver *receiver = request->receiver;
+    struct pull_receiver *receiver = request->receiver;
     LIST_REMOVE(request, link);
     timer_heap_set(&queue->request_timers, &request->timer, 0);
     if (request->receipt == 0) {
         stop_waiting(queue, request);
     } else {
         LIST_REMOVE(request, by_receipt);
-        receiver->fetched--;
+        TAILQ_REMOVE(&receiver->held, request, of_receiver);
     }
     serve_soon(queue, receiver);
 }
@@ -259,17 +274,20 @@ void pull_queue_recall(struct pull_queue *queue, uint32_t publisher_id)
         end_request(queue, request, PULL_NOT_SENT);
 }
 
-static void recall_waiting(struct pull_queue *queue, struct receiver *receiver)
+static void recall_waiting(struct pull_queue *queue, struct pull_receiver *receiver)
 {
     struct pull_request *request, *next;
-    TAILQ_FOREACH_SAFE(request, &receiver->waiting, waiting, next)
+    TAILQ_FOREACH_SAFE(request, &receiver->waiting, of_receiver, next)
     if (is_of(request, 0))
         end_request(queue, request, PULL_NOT_SENT);
 }
 
 /* A check finds a connection if a receiver polls: only a probe shows what is behind that. */
-static void expire(struct pull_queue *queue, struct pull_request *request)
+static void expire(struct pull_queue *queue, struct pull_request *request, uint64_t now_ms)
 {
+    struct pulled_publisher *publisher = publisher_of(queue, request);
+    if (publisher != NULL && request->receipt != 0)
+        pull_suspects_add(&publisher->suspects, request->worker, request->timeout_ms, now_ms);
     if (request->is_check)
         (void)queue->events.allows(queue->events.context, request);
     end_request(queue, request,
@@ -284,10 +302,13 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
     struct pull_request *request;
     if (answer->room == 0)
         return NULL;
-    TAILQ_FOREACH(request, &answer->receiver->waiting, waiting)
+    TAILQ_FOREACH(request, &answer->receiver->waiting, of_receiver)
     {
         const struct pulled_publisher *publisher = publisher_of(queue, request);
-        if (publisher != NULL && publisher->is_allowed && !request->is_check)
+        if (publisher != NULL && publisher->is_allowed && !request->is_check &&
+            (request->epoch == 0 ||
+             pull_suspects_allow(&publisher->suspects, answer->worker, request->added_ms,
+                                 request->is_retry, answer->now_ms)))
             break;
     }
     return request;
@@ -296,7 +317,7 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
 bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
                       struct pull_request *request, uint64_t now_ms)
 {
-    struct receiver *receiver = request->receiver;
+    struct pull_receiver *receiver = request->receiver;
     struct pulled_publisher *publisher = publisher_of(queue, request);
     if (!queue->events.allows(queue->events.context, request)) {
         end_request(queue, request, PULL_NOT_SENT);
@@ -304,7 +325,9 @@ bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
     }
     answer->room--;
     stop_waiting(queue, request);
-    receiver->fetched++;
+    TAILQ_INSERT_TAIL(&receiver->held, request, of_receiver);
+    request->worker = answer->worker;
+    pull_suspects_note_fetch(&publisher->suspects, answer->worker, now_ms);
     TAILQ_REMOVE(&receiver->publishers, publisher, link);
     TAILQ_INSERT_TAIL(&receiver->publishers, publisher, link);
     request->receipt = random_next(&queue->random);
@@ -315,14 +338,49 @@ bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
     return true;
 }
 
-void pull_queue_extend(struct pull_queue *queue, struct pull_request *request, uint64_t by_ms)
+static void renew(struct pull_queue *queue, struct pull_request *request, uint64_t now_ms)
 {
     timer_heap_set(&queue->request_timers, &request->timer,
-                   sooner(request->timer.at_ms + by_ms, request->limit_ms));
+                   sooner(now_ms + request->timeout_ms + PULL_READING_MS, request->limit_ms));
+}
+
+void pull_queue_allow_reading(struct pull_queue *queue, const struct pull_answer *answer,
+                              struct pull_request *request, size_t bytes)
+{
+    if (pull_allowance_ms(bytes) == 0)
+        return;
+    request->limit_ms = sooner(request->timer.at_ms + pull_allowance_ms(bytes), request->limit_ms);
+    if (answer->tells_reading)
+        renew(queue, request, request->fetched_ms);
+    else
+        timer_heap_set(&queue->request_timers, &request->timer, request->limit_ms);
+}
+
+static void note_reading(struct pull_queue *queue, const struct pull_receiver *receiver,
+                         uint64_t worker, uint64_t now_ms)
+{
+    struct pull_request *request;
+    TAILQ_FOREACH(request, &receiver->held, of_receiver)
+    if (request->worker == worker && request->timer.at_ms < request->limit_ms)
+        renew(queue, request, now_ms);
+}
+
+static void note_result(struct pulled_publisher *publisher, const struct pull_request *request,
+                        bool was_reached, uint64_t now_ms)
+{
+    if (was_reached) {
+        pull_suspects_remove(&publisher->suspects, request->worker);
+        publisher->unreached_from_ms = publisher->unreached_upto_ms = 0;
+        return;
+    }
+    pull_suspects_add(&publisher->suspects, request->worker, now_ms - request->fetched_ms, now_ms);
+    if (publisher->unreached_from_ms == 0)
+        publisher->unreached_from_ms = now_ms;
+    publisher->unreached_upto_ms = now_ms;
 }
 
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
-                                       uint64_t receipt, uint64_t now_ms)
+                                       uint64_t receipt, bool was_reached, uint64_t now_ms)
 {
     struct pull_request *request;
     LIST_FOREACH(request, &queue->by_receipt[receipt % BUCKETS], by_receipt)
@@ -330,6 +388,10 @@ struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice na
         break;
     if (request == NULL)
         return NULL;
+    struct pulled_publisher *publisher = publisher_of(queue, request);
+    if (publisher != NULL)
+        note_result(publisher, request, was_reached, now_ms);
+    request->receiver->reporter = request->worker;
     request->receiver->seen_ms = now_ms;
     remove_request(queue, request);
     return request;
@@ -337,7 +399,7 @@ struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice na
 
 /* ---- Polls ---- */
 
-static void end_polls_soon(struct pull_queue *queue, struct receiver *receiver)
+static void end_polls_soon(struct pull_queue *queue, struct pull_receiver *receiver)
 {
     struct poll *poll;
     TAILQ_FOREACH(poll, &receiver->polls, link)
@@ -347,7 +409,7 @@ static void end_polls_soon(struct pull_queue *queue, struct receiver *receiver)
 
 static void end_all_polls_soon(struct pull_queue *queue)
 {
-    struct receiver *receiver;
+    struct pull_receiver *receiver;
     for (unsigned i = 0; i < BUCKETS; i++) {
         LIST_FOREACH(receiver, &queue->by_name[i], link)
         end_polls_soon(queue, receiver);
@@ -355,8 +417,8 @@ static void end_all_polls_soon(struct pull_queue *queue)
 }
 
 /* The token was replaced by one of the same name. */
-static void change_topics(struct pull_queue *queue, struct receiver *receiver, struct slice topics,
-                          uint64_t now_ms)
+static void change_topics(struct pull_queue *queue, struct pull_receiver *receiver,
+                          struct slice topics, uint64_t now_ms)
 {
     struct pulled_publisher *each;
     receiver->topics.length = 0;
@@ -369,7 +431,7 @@ static void change_topics(struct pull_queue *queue, struct receiver *receiver, s
 
 /* Returns false if the receiver has another fetcher, whose polls then end to show whether it
  * lives. */
-static bool arrive(struct pull_queue *queue, struct receiver *receiver,
+static bool arrive(struct pull_queue *queue, struct pull_receiver *receiver,
                    const struct pull_poll *poll, uint64_t now_ms)
 {
     if (poll->fetcher != receiver->fetcher && receiver->is_present && receiver->links > 0) {
@@ -385,19 +447,33 @@ static bool arrive(struct pull_queue *queue, struct receiver *receiver,
     return true;
 }
 
+/* A worker without a name may bring its results first, and ask for more in its next poll. */
+static uint64_t worker_of(struct pull_queue *queue, struct pull_receiver *receiver,
+                          const struct pull_poll *poll)
+{
+    uint64_t worker = poll->fetcher != 0 ? poll->fetcher : receiver->reporter;
+    if (poll->max > 0 || poll->fetcher != 0)
+        receiver->reporter = 0;
+    return worker != 0 ? worker : ++queue->unnamed;
+}
+
 /* A poll that must not wait still stays while messages are granted for it, if there is room for
  * that. */
 int pull_queue_poll(struct pull_queue *queue, const struct pull_poll *asked, uint64_t ticket,
                     uint64_t now_ms)
 {
-    struct receiver *receiver = receiver_of(queue, asked->name, now_ms);
+    struct pull_receiver *receiver = receiver_of(queue, asked->name, now_ms);
     if (asked->max > 0 && !arrive(queue, receiver, asked, now_ms))
         return ERR_CONFLICT;
     struct poll *poll = memory_new(sizeof *poll);
     *poll = (struct poll){.ticket = ticket,
+                          .worker = worker_of(queue, receiver, asked),
+                          .tells_reading = asked->tells_reading,
                           .max = asked->max,
                           .fresh_until_ms = now_ms + PULL_FRESH_MS,
                           .end_ms = now_ms};
+    if (asked->is_reading)
+        note_reading(queue, receiver, poll->worker, now_ms);
     bool has_messages = asked->max > 0 && wake_publishers(queue, receiver);
     bool is_token_full = receiver->poll_count >= BOUND_POLLS_EACH || queue->is_stopped;
     if (asked->max > 0 && (is_token_full || queue->poll_count >= queue->polls_max))
@@ -414,7 +490,7 @@ int pull_queue_poll(struct pull_queue *queue, const struct pull_poll *asked, uin
     return 0;
 }
 
-static void remove_poll(struct pull_queue *queue, struct receiver *receiver, struct poll *poll)
+static void remove_poll(struct pull_queue *queue, struct pull_receiver *receiver, struct poll *poll)
 {
     TAILQ_REMOVE(&receiver->polls, poll, link);
     receiver->poll_count--;
@@ -423,22 +499,27 @@ static void remove_poll(struct pull_queue *queue, struct receiver *receiver, str
     free(poll);
 }
 
-static struct pull_answer answer_of(struct receiver *receiver, const struct poll *poll,
+static struct pull_answer answer_of(struct pull_receiver *receiver, const struct poll *poll,
                                     uint64_t now_ms)
 {
     return (struct pull_answer){.ticket = poll->ticket,
                                 .room = now_ms <= poll->fresh_until_ms ? poll->max : 0,
                                 .retry_seconds = poll->retry_seconds,
                                 .publishers = receiver->allowed,
-                                .receiver = receiver};
+                                .receiver = receiver,
+                                .worker = poll->worker,
+                                .tells_reading = poll->tells_reading,
+                                .now_ms = now_ms};
 }
 
-static void answer_poll(struct pull_queue *queue, struct receiver *receiver, struct poll *poll,
+static void answer_poll(struct pull_queue *queue, struct pull_receiver *receiver, struct poll *poll,
                         uint64_t now_ms)
 {
     struct pull_answer answer = answer_of(receiver, poll, now_ms);
     if (poll->max > 0)
         receiver->seen_ms = now_ms;
+    if (poll->end_ms <= now_ms && poll->end_ms > poll->fresh_until_ms)
+        answer.has_more = wake_publishers(queue, receiver) || receiver->waiting_count > 0;
     remove_poll(queue, receiver, poll);
     queue->events.answer(queue->events.context, &answer);
 }
@@ -452,15 +533,17 @@ void pull_queue_stop(struct pull_queue *queue)
 /* ---- Acting ---- */
 
 /* Returns when to look again; 0: never. */
-static uint64_t serve_polls(struct pull_queue *queue, struct receiver *receiver, uint64_t now_ms)
+static uint64_t serve_polls(struct pull_queue *queue, struct pull_receiver *receiver,
+                            uint64_t now_ms)
 {
-    const struct pull_answer any = {.room = 1, .receiver = receiver};
+    struct pull_answer any = {.room = 1, .receiver = receiver, .now_ms = now_ms};
     struct poll *poll, *next;
     uint64_t next_ms = 0;
     if (receiver->expected_ms <= now_ms)
         receiver->expected = 0;
     TAILQ_FOREACH_SAFE(poll, &receiver->polls, link, next)
     {
+        any.worker = poll->worker;
         bool has_work = pull_queue_peek(queue, &any) != NULL;
         bool is_fresh = now_ms <= poll->fresh_until_ms;
         bool wakes = has_work && !is_fresh && receiver->waiting_count > receiver->expected;
@@ -471,15 +554,16 @@ static uint64_t serve_polls(struct pull_queue *queue, struct receiver *receiver,
         if (wakes || (has_work && is_fresh) || poll->end_ms <= now_ms)
             answer_poll(queue, receiver, poll, now_ms);
         else
-            next_ms = sooner(next_ms, sooner(poll->end_ms, has_work ? receiver->expected_ms : 0));
+            next_ms = sooner(
+                next_ms, sooner(poll->end_ms, receiver->waiting_count > 0 ? now_ms + LOOK_MS : 0));
     }
     return next_ms;
 }
 
-static void serve(struct pull_queue *queue, struct receiver *receiver, uint64_t now_ms)
+static void serve(struct pull_queue *queue, struct pull_receiver *receiver, uint64_t now_ms)
 {
     uint64_t next_ms = serve_polls(queue, receiver, now_ms);
-    if (receiver->is_present && receiver->poll_count + receiver->fetched == 0) {
+    if (receiver->is_present && receiver->poll_count == 0 && TAILQ_EMPTY(&receiver->held)) {
         next_ms = receiver->seen_ms + PULL_PATIENCE_MS;
         if (next_ms <= now_ms) {
             next_ms = 0;
@@ -489,7 +573,7 @@ static void serve(struct pull_queue *queue, struct receiver *receiver, uint64_t 
         }
     }
     timer_heap_set(&queue->receiver_timers, &receiver->timer, next_ms);
-    if (next_ms == 0 && receiver->waiting_count + receiver->fetched == 0 &&
+    if (next_ms == 0 && receiver->waiting_count == 0 && TAILQ_EMPTY(&receiver->held) &&
         TAILQ_EMPTY(&receiver->publishers))
         receiver_free(receiver);
 }
@@ -498,9 +582,9 @@ void pull_queue_run(struct pull_queue *queue, uint64_t now_ms)
 {
     struct timer *timer;
     while ((timer = timer_heap_take(&queue->request_timers, now_ms)) != NULL)
-        expire(queue, container_of(timer, struct pull_request, timer));
+        expire(queue, container_of(timer, struct pull_request, timer), now_ms);
     while ((timer = timer_heap_take(&queue->receiver_timers, now_ms)) != NULL)
-        serve(queue, container_of(timer, struct receiver, timer), now_ms);
+        serve(queue, container_of(timer, struct pull_receiver, timer), now_ms);
 }
 
 uint64_t pull_queue_next_ms(const struct pull_queue *queue)
@@ -518,7 +602,12 @@ uint64_t pull_queue_absent_ms(const struct pull_queue *queue, uint32_t publisher
         return 0;
     if (!publisher->is_allowed)
         return publisher->refused_ms;
-    return publisher->receiver->is_present ? 0 : publisher->receiver->seen_ms;
+    if (!publisher->receiver->is_present)
+        return publisher->receiver->seen_ms;
+    bool is_unreached =
+        publisher->unreached_from_ms + PULL_PATIENCE_MS <= publisher->unreached_upto_ms &&
+        publisher->receiver->seen_ms < publisher->unreached_upto_ms + PULL_SUSPECT_MS;
+    return is_unreached ? publisher->unreached_from_ms : 0;
 }
 
 uint32_t pull_queue_count_absent(const struct pull_queue *queue, uint64_t for_ms, uint64_t now_ms)
@@ -566,7 +655,7 @@ void pull_queue_cancel(struct pull_queue *queue, uint32_t publisher_id)
 
 void pull_queue_free(struct pull_queue *queue)
 {
-    struct receiver *receiver, *next;
+    struct pull_receiver *receiver, *next;
     pull_queue_cancel(queue, 0);
     while (!LIST_EMPTY(&queue->requests))
         end_request(queue, LIST_FIRST(&queue->requests), PULL_CANCELLED);

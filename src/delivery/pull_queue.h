@@ -9,6 +9,9 @@
  * have gone unnoticed. It ends empty when there is work, and the next one takes that. A receiver is
  * *absent* when it has had neither a poll nor a fetched request for PULL_PATIENCE_MS.
  *
+ * A *worker* is known by its `fetcher`, or else by the results that it brings. One that has failed
+ * comes after the others (pull_suspects.h).
+ *
  * Use: report events, then call pull_queue_run() at pull_queue_next_ms(). Times are monotonic.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_PULL_QUEUE_H
@@ -22,7 +25,7 @@
 enum { PULL_PATIENCE_MS = 5000 };
 
 struct pull_queue;
-struct receiver;
+struct pull_receiver;
 
 /* The user embeds it in a struct of its own. */
 struct pull_request {
@@ -32,15 +35,18 @@ struct pull_request {
     uint64_t token;
     bool is_check;
     uint32_t timeout_ms;
-    uint64_t limit_ms; /* A test ends by then; 0: no limit. */
+    uint64_t limit_ms; /* A test, or a request with an allowance, ends by then; 0: no limit. */
     /* Set when it is fetched. */
     uint64_t receipt; /* 0: it waits. */
     uint64_t fetched_ms;
     /* Private. */
-    struct receiver *receiver;
+    struct pull_receiver *receiver;
+    uint64_t added_ms;
+    bool is_retry;
+    uint64_t worker;
     struct timer timer;
     LIST_ENTRY(pull_request) link;
-    TAILQ_ENTRY(pull_request) waiting;
+    TAILQ_ENTRY(pull_request) of_receiver; /* In `waiting`, and then in `held`. */
     LIST_ENTRY(pull_request) by_receipt;
 };
 
@@ -57,7 +63,12 @@ struct pull_answer {
     uint32_t room;          /* So many more requests may be fetched. */
     uint32_t retry_seconds; /* There was no room for it to wait; 0: there was. */
     uint32_t publishers;    /* So many name its token, in topics that the token has. */
-    struct receiver *receiver;
+    bool has_more;          /* It has waited to its end, although messages are left. */
+    /* Private. */
+    struct pull_receiver *receiver;
+    uint64_t worker;
+    bool tells_reading;
+    uint64_t now_ms;
 };
 
 struct pull_events {
@@ -92,9 +103,10 @@ void pull_queue_cancel(struct pull_queue *queue, uint32_t publisher_id);
 
 /* ---- Polls ---- */
 
-/* Removes and returns the fetched request that this receiver has a result for, or returns NULL. */
+/* Removes and returns the fetched request that this receiver has a result for, or returns NULL.
+ * Report one that has not reached its service as TARGET_NOT_SENT. */
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
-                                       uint64_t receipt, uint64_t now_ms);
+                                       uint64_t receipt, bool was_reached, uint64_t now_ms);
 /* Opens a poll, whatever its results. Errors: ERR_CONFLICT if another fetcher serves the token's
  * links: each would get a part of the messages. */
 int pull_queue_poll(struct pull_queue *queue, const struct pull_poll *poll, uint64_t ticket,
@@ -105,8 +117,9 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
 /* Fetches that request. Returns false if it was not allowed, and has ended. */
 bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
                       struct pull_request *request, uint64_t now_ms);
-/* Moves the time-out of a fetched request. */
-void pull_queue_extend(struct pull_queue *queue, struct pull_request *request, uint64_t by_ms);
+/* Gives a request the time to read its answer, which has so many bytes in all. */
+void pull_queue_allow_reading(struct pull_queue *queue, const struct pull_answer *answer,
+                              struct pull_request *request, size_t bytes);
 /* Ends all polls, and lets none wait from now on. */
 void pull_queue_stop(struct pull_queue *queue);
 
@@ -117,7 +130,8 @@ uint64_t pull_queue_next_ms(const struct pull_queue *queue); /* 0: never. */
 
 /* ---- State ---- */
 
-/* Returns since when nobody has asked for the publisher's requests; 0: it is not absent. */
+/* Returns since when nobody has asked for the publisher's requests, or has reached a service with
+ * them; 0: it is not absent. */
 uint64_t pull_queue_absent_ms(const struct pull_queue *queue, uint32_t publisher_id);
 /* Returns how many publishers have been absent for so long or longer. */
 uint32_t pull_queue_count_absent(const struct pull_queue *queue, uint64_t for_ms, uint64_t now_ms);

@@ -13,11 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum {
-    /* Any line carries so much of an answer well within the usual time-out. */
-    QUICK_BYTES = 64 * 1024,
-    CLOCK_JUMP_MS = 1000,
-};
+enum { CLOCK_JUMP_MS = 1000 };
 
 struct request {
     struct pull_request queued;
@@ -114,10 +110,10 @@ static void on_end(void *context, struct pull_request *queued, enum pull_end end
         request_free(request_of(queued));
         return;
     }
-    attempt.response = slice_text(end == PULL_TIMED_OUT
-                                      ? "it was fetched, and no result came within seconds_timeout"
-                                      : "nobody has fetched it: that needs the token which the "
-                                        "target names, with this topic");
+    attempt.response = slice_text(
+        end == PULL_TIMED_OUT ? "it was fetched, and no result came within seconds_timeout"
+                              : "nobody has fetched it: that needs the token which the "
+                                "target names, with this topic, and a service that it can reach");
     report(
         context, request_of(queued), attempt,
         (struct target_result){.end = end == PULL_NOT_SENT ? TARGET_NOT_SENT : TARGET_ATTEMPTED});
@@ -143,6 +139,8 @@ static void take_result(struct pull_target *target, struct request *request,
     const struct answered_request answered = {.outgoing = &request->outgoing,
                                               .is_test = request->send.test};
     kept_answer_take(&target->answer, &answered, &attempt);
+    if (status == 0 && !request->send.test) /* Another worker may reach its service. */
+        result.end = TARGET_NOT_SENT;
     if (status == 0 && attempt.response.length == 0)
         attempt.response = slice_text("the receiver cannot reach its service");
     if (attempt.class != ATTEMPT_OK && given->has_retry_after && (status == 429 || status == 503))
@@ -161,7 +159,8 @@ int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, u
         struct pull_request *queued = NULL;
         uint8_t receipt[sizeof queued->receipt];
         if (hex_decode(result->receipt, receipt, sizeof receipt))
-            queued = pull_queue_settle(target->queue, poll->name, get_u64(receipt), now_ms);
+            queued = pull_queue_settle(target->queue, poll->name, get_u64(receipt),
+                                       result->status != 0, now_ms);
         result->is_stale = queued == NULL;
         if (queued != NULL)
             take_result(target, request_of(queued), result);
@@ -223,6 +222,7 @@ static void write_request(struct json_writer *json, const struct request *reques
     json_member_string(json, "receipt", text);
     json_member_u64(json, "publisher", request->send.publisher_id);
     json_member_u64(json, "seconds_timeout", request->options.timeout_seconds);
+    json_member_boolean(json, "may_repeat", request->options.guarantee == AT_LEAST_ONCE);
     json_member_string(json, "method", http_method_text(request->options.method));
     json_member_text(json, "path", pull_path(request->options.target));
     write_headers(json, outgoing);
@@ -235,15 +235,6 @@ static void write_request(struct json_writer *json, const struct request *reques
         json_member_text(json, "body", outgoing->body);
     }
     json_write_end(json, '}');
-}
-
-/* A receiver reads a whole answer before it begins, so all its requests get the time for that. */
-static void allow_transfer(struct pull_target *target, struct pull_request **fetched,
-                           uint32_t count, size_t bytes)
-{
-    for (uint32_t i = 0; bytes > QUICK_BYTES && i < count; i++)
-        pull_queue_extend(target->queue, fetched[i],
-                          (bytes - QUICK_BYTES) * 1000 / PULL_BYTES_PER_SECOND);
 }
 
 /* Requests are signed here, because they may have waited for long. */
@@ -270,7 +261,7 @@ void pull_target_write(struct pull_target *target, struct pull_answer *answer,
                 .class = ATTEMPT_TLS,
                 .response = slice_text("cannot sign the request: OpenSSL offers no HMAC-SHA256")};
             pull_queue_settle(target->queue, pull_name(request->options.target), queued->receipt,
-                              clock_ms());
+                              true, clock_ms());
             report(target, request, attempt, (struct target_result){.end = TARGET_ATTEMPTED});
             continue;
         }
@@ -278,7 +269,9 @@ void pull_target_write(struct pull_target *target, struct pull_answer *answer,
         encoder_close(&request->outgoing.made);
         fetched[count++] = queued;
     }
-    allow_transfer(target, fetched, count, json->out->length);
+    /* A receiver reads a whole answer before it begins, so all its requests get the time for that. */
+    for (uint32_t i = 0; i < count; i++)
+        pull_queue_allow_reading(target->queue, answer, fetched[i], json->out->length);
 }
 
 /* ---- Events of the queue ---- */

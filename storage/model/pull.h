@@ -15,7 +15,19 @@ enum {
     PULL_FRESH_MS = 1000,
     /* An answer may be read so slowly: half of a line of 64 kbit/s. */
     PULL_BYTES_PER_SECOND = 4096,
+    /* Any line carries so much of an answer well within the usual time-out. */
+    PULL_QUICK_BYTES = 64 * 1024,
+    /* A worker that says when it reads a larger one has so long to say it again. */
+    PULL_READING_MS = 5000,
 };
+
+/* Returns by how much an answer of this size may extend the time-out of its requests. */
+static inline uint64_t pull_allowance_ms(size_t bytes)
+{
+    return bytes > PULL_QUICK_BYTES
+               ? (uint64_t)(bytes - PULL_QUICK_BYTES) * 1000 / PULL_BYTES_PER_SECOND
+               : 0;
+}
 
 static inline bool target_is_pulled(struct slice target)
 {
@@ -47,6 +59,8 @@ struct pull_poll {
     uint64_t fetcher;    /* Tells the processes that share the token apart; 0: not given. */
     uint32_t max;
     uint32_t wait_seconds;
+    bool tells_reading; /* Its worker gets the allowance only while it says ... */
+    bool is_reading;    /* ... this: an earlier answer is still arriving. */
     struct pull_result *results;
     uint32_t result_count;
 };

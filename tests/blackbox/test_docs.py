@@ -334,6 +334,7 @@ def test_sites(machine):
     machine.run(f"until {ask}/; do sleep 0.1; done")
     assert "<center>nginx" in machine.run(f"{ask}/api/topics")
     assert machine.run(f"{ask}/api/topics/sales/link -d x").endswith("401")
+    assert machine.run(f"{ask}/api/pull -d x").endswith("401")
 
 
 def test_pubsub(machine):

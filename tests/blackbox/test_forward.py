@@ -54,7 +54,7 @@ def test_without_a_url_it_prints_and_checks_signatures(orders, new_forward):
 
 @pytest.mark.sanitize
 def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
-    publisher = orders.publisher(TARGET, guarantee="at_most_once", max_attempts=1)["id"]
+    orders.publisher(TARGET, guarantee="at_most_once", max_attempts=1)
     forward = new_forward([orders], receiver.url)
     receiver.behaviour = fail(302, headers={"location": receiver.url}, body=b"moved \xff" * 99999)
     dead = orders.wait_state(orders.publish("redirected")["id"], "dead")["deliveries"][0]
@@ -71,11 +71,11 @@ def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
 
     receiver.down()
     message = orders.publish("waits")["id"]
-    wait_until(lambda: len(delivery(orders, message)["history"]) > 1, "it is tried again")
-    assert "forwards to" in orders.publisher_state(publisher)["diagnosis"]["advice"]
+    forward.wait_output("cannot connect to the service")
     receiver.behaviour = fail(503, headers={"retry-after": "600"})
     receiver.up()
-    wait_until(lambda: delivery(orders, message)["history"][-1]["status"] == 503, "it is refused")
+    (refusal,) = wait_until(lambda: delivery(orders, message)["history"], "it is refused")
+    assert refusal["status"] == 503
     soon = (datetime.now(timezone.utc) + timedelta(minutes=5)).isoformat()
     assert delivery(orders, message)["next_attempt_at"] > soon
     assert forward.stop() == 0
@@ -149,6 +149,15 @@ def test_with_an_interval_it_drains_and_then_pauses(orders, receiver, new_forwar
     wait_until(lambda: cause(orders, publisher) == "absent", "the message waits")
 
 
+def test_an_interval_does_not_begin_while_a_rate_limit_holds_messages(
+    orders, receiver, new_forward
+):
+    publisher = orders.publisher(TARGET, rate_limit_per_minute=20)["id"]
+    orders.publish_many(range(2))
+    new_forward([orders], receiver.url, "--interval=1h")
+    orders.wait_backlog(publisher)
+
+
 def test_it_waits_for_its_node_but_not_for_a_wrong_command(new_node, new_forward):
     node = new_node(start=False)
     forward = new_forward([node])
@@ -158,7 +167,7 @@ def test_it_waits_for_its_node_but_not_for_a_wrong_command(new_node, new_forward
     assert node.post("/api/tokens", {"name": "admin", "role": "admin"}).status == 201
     done = run_program("forward", f"--url={node.url}", "--token=po_wrong")
     assert done.returncode == 1 and "unknown" in done.stderr
-    for wrong in ("localhost:3000", "http://localhost/?a", "--max=0", "--interval=2d"):
+    for wrong in ("localhost:3000", "http://localhost/?a", "--max=0", "--interval=2d", "--wait=51"):
         assert run_program("forward", wrong, f"--url={node.url}").returncode == 2
 
 

@@ -83,7 +83,7 @@ def test_statuses_mean_what_they_mean_for_any_target(orders):
         assert not is_marked(request)
         settle(orders, [request], status, body=f"no: {status}")
     history = orders.wait_state(message, "dead")["deliveries"][0]["history"]
-    assert [each["class"] for each in history] == ["connect"] * 2 + ["http_4xx"] * 2
+    assert [each["class"] for each in history] == ["http_4xx"] * 2
     assert history[-1]["response"] == "no: 422"
     orders.publish("later")
     settle(orders, fetch(orders), 429, retry_after=600)
@@ -156,6 +156,20 @@ def test_an_absent_receiver_uses_no_attempts_and_is_shown(orders):
     (request,) = fetch(orders)
     assert (request["headers"]["postoffice-attempt"], is_marked(request)) == ("1", False)
     assert cause(orders, publisher) != "absent"
+
+
+def test_a_receiver_that_never_reaches_its_service_is_absent(orders):
+    publisher = orders.publisher(TARGET, seconds_retry=3600, retry_max_seconds=3600)["id"]
+    message = orders.publish(1)["id"]
+
+    def gives_back():
+        settle(orders, fetch(orders), 0)
+        return cause(orders, publisher) == "absent"
+
+    wait_until(gives_back, "it is absent")
+    settle(orders, fetch(orders))
+    assert orders.wait_state(message, "delivered")["deliveries"][0]["attempts"] == 1
+    assert cause(orders, publisher) is None
 
 
 def test_messages_expire_while_nobody_fetches(orders):
@@ -232,6 +246,15 @@ def test_a_token_gets_only_what_names_it_in_its_topics(admin):
     assert admin.delete("/api/tokens/shop").status == 204
     assert shop.post("/api/pull").status == 401
     assert fetch(token_of(admin, "shop", "read", ["other"]))[0]["body"] == '"hidden"'
+
+
+def test_an_open_poll_gets_nothing_once_its_token_is_revoked(admin):
+    admin.publisher("pull://shop/")
+    waiting = open_poll(token_of(admin, "shop"))
+    wait_until(lambda: metric(admin, "pull_polls") == 1, "the poll waits")
+    assert admin.delete("/api/tokens/shop").status == 204
+    admin.publish(1)
+    assert json.load(waiting.getresponse())["data"] == []
 
 
 @pytest.mark.parametrize("role", ["subscribe", "operate"])

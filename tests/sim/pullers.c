@@ -261,11 +261,11 @@ void pullers_proposed(struct node *node, const struct command *command)
 
 /* ---- The node ---- */
 
-bool pullers_settle(struct node *node, uint64_t receipt)
+bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached)
 {
     for (uint32_t name = 0; name < PULL_TOKENS; name++) {
         struct pull_request *queued = pull_queue_settle(queue_of(node), slice_text(names[name]),
-                                                        receipt, node_clock_ms(node));
+                                                        receipt, was_reached, node_clock_ms(node));
         if (queued == NULL)
             continue;
         pulled_free(node, container_of(queued, struct pulled, queued));

@@ -66,7 +66,8 @@ static void on_answer(struct event *event)
     struct node *node = event->owner;
     /* A worker reports only a status, or that it has found no service. */
     bool has_result = request->attempt.status != 0 || request->attempt.class == ATTEMPT_CONNECT;
-    if (request->receipt != 0 && !(has_result && pullers_settle(node, request->receipt))) {
+    if (request->receipt != 0 &&
+        !(has_result && pullers_settle(node, request->receipt, request->attempt.status != 0))) {
         node->requests--;
         event_drop(event);
         return;
@@ -82,7 +83,10 @@ static void on_answer(struct event *event)
         hold_until_ms = node_wall_ms(node) + request->retry_after_ms;
         oracle_held(node, request->sends, request->index, hold_until_ms);
     }
-    report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED, hold_until_ms);
+    if (request->receipt != 0 && request->attempt.status == 0)
+        report(request, TARGET_NOT_SENT, 0);
+    else
+        report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED, hold_until_ms);
     event_drop(event);
 }
 
@@ -339,6 +343,7 @@ void receivers_take_fetched(struct node *node, const struct delivery_send *send,
         receive(request, mode);
         return;
     }
-    oracle_sends(node, send);
+    if (is_lost)
+        oracle_sends(node, send);
     answer(request, is_lost ? ATTEMPT_TIMEOUT : ATTEMPT_CONNECT, 0, 2);
 }

@@ -3,14 +3,15 @@
  *
  *     a poll --> working --> done --> the next poll, or a report if that one is waiting
  *
- * Results are sent until the node has answered, and a repeated one is merely stale. */
+ * Results are sent until the node has answered, and a repeated one is merely stale. While the
+ * service takes no connections nothing is fetched, so that other workers get the requests. */
 #include "base/bounds.h"
 #include "base/clock.h"
 #include "base/endpoint.h"
 #include "base/json_scan.h"
 #include "base/setting_text.h"
-#include "forward_job.h"
-#include "src/cli/client/client_internal.h"
+#include "forward_channel.h"
+#include "forward_reading.h"
 #include "src/cli/term/terminal.h"
 #include "src/targets/request/header_rule.h"
 #include "storage/model/pull.h"
@@ -30,20 +31,16 @@ enum {
     RESULT_KEPT_MS = 10 * 60 * 1000, /* Beyond its time-out, which a large answer extends. */
     RETRY_MS_FIRST = 250,
     RETRY_MS_MAX = 15 * 1000,
+    TAKEOVER_MS = 2000,  /* So often it asks whether another fetcher has gone. */
+    QUIET_CONFLICTS = 6, /* They last until the node has missed a process that was restarted. */
+    /* A connection may be silent for so long, beyond the wait of a poll. */
+    PATIENCE_MS = 5000,
+    PATIENCE_DOUBLINGS_MAX = 3,
+    /* Results in a poll that is silent for so long go again in a report: it may not be waiting. */
+    REPEAT_MS = 2000,
+    CHECK_MS = 1000,           /* Between the tries of a service that takes no connections. */
     INTERVAL_WAIT_SECONDS = 2, /* Time for the node to grant what has gathered. */
     FAILURES_AT_STOP = 4,
-};
-
-TAILQ_HEAD(jobs, forward_job);
-
-/* A connection to the node. */
-struct channel {
-    struct client *client;
-    CURL *easy; /* NULL: it is idle. */
-    struct encoder body;
-    struct jobs results; /* Those in the body. */
-    uint64_t began_ms;
-    uint32_t wait_seconds;
 };
 
 struct forwarder {
@@ -52,13 +49,21 @@ struct forwarder {
     struct listen_receiver *printer; /* ... this takes the requests. */
     uint64_t max;
     uint64_t interval_ms;
+    uint32_t wait_seconds;
     uint64_t id; /* It tells this process from others with its token. */
     CURLM *multi;
-    struct channel poll;
-    struct channel report;
+    struct forward_channel poll;
+    struct forward_channel report;
+    struct forward_reading reading;
+    uint32_t failed_reports; /* In a row, up to PATIENCE_DOUBLINGS_MAX. */
+    bool has_repeated;       /* The node may have some results already. */
+    bool has_more;           /* The last poll has left messages at the node. */
+    bool lacks_service;
+    struct forward_job *check;
+    uint64_t check_ms; /* When the next one is due; 0: it is under way, or none is needed. */
     uint32_t working;
-    struct jobs done;
-    struct jobs spare;
+    struct forward_jobs done;
+    struct forward_jobs spare;
     size_t results_bytes_max;
     uint64_t gather_ms; /* Until then nothing is sent while a request is working; 0: not set. */
     uint64_t rest_ms;   /* No poll begins before. */
@@ -82,6 +87,47 @@ static void on_signal(int number)
     curl_multi_wakeup(interrupted); /* It only writes to a socket. */
 }
 
+/* 0 stands for never. */
+static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
+/* ---- A service that takes no connections ---- */
+
+static void on_checked(struct http_call *call)
+{
+    struct forward_job *job = container_of(call, struct forward_job, call);
+    struct forwarder *forwarder = container_of(job->service, struct forwarder, service);
+    (void)forward_job_end(job);
+    forwarder->lacks_service = job->lacks_service;
+    if (job->lacks_service)
+        forwarder->check_ms = clock_ms() + CHECK_MS;
+    else
+        fputs("the service takes connections again\n", stderr);
+}
+
+static void note_lost_service(struct forwarder *forwarder, uint64_t now_ms)
+{
+    if (forwarder->lacks_service)
+        return;
+    fputs("cannot connect to the service: nothing is fetched until that works\n", stderr);
+    forwarder->lacks_service = true;
+    forwarder->check_ms = now_ms + CHECK_MS;
+}
+
+/* Returns when to look again; 0: never. */
+static uint64_t check_service(struct forwarder *forwarder, uint64_t now_ms)
+{
+    if (forwarder->check_ms != 0 && forwarder->check_ms <= now_ms) {
+        forwarder->check_ms = 0;
+        forward_job_make_check(forwarder->check);
+        forwarder->lacks_service =
+            forward_job_begin(forwarder->check, &forwarder->service, on_checked);
+    }
+    return forwarder->check_ms;
+}
+
 /* ---- Requests ---- */
 
 static void keep_result(struct forwarder *forwarder, struct forward_job *job, uint64_t now_ms)
@@ -97,14 +143,23 @@ static void on_called(struct http_call *call)
 {
     struct forward_job *job = container_of(call, struct forward_job, call);
     struct forwarder *forwarder = container_of(job->service, struct forwarder, service);
+    if (!forward_job_end(job))
+        return;
     forwarder->working--;
-    forward_job_end(job);
+    if (job->lacks_service)
+        note_lost_service(forwarder, clock_ms());
     keep_result(forwarder, job, clock_ms());
 }
 
 static void begin_job(struct forwarder *forwarder, struct forward_job *job, uint64_t now_ms)
 {
     size_t printed = forwarder->output.length;
+    if (job->expires_ms <= now_ms) {
+        forward_reading_late(&forwarder->reading);
+        forward_job_give_back(job);
+        keep_result(forwarder, job, now_ms);
+        return;
+    }
     if (forwarder->printer != NULL)
         job->status = listen_receiver_take(forwarder->printer, &job->head, job->body,
                                            clock_wall_ms() / 1000, &forwarder->output);
@@ -120,7 +175,8 @@ static void begin_job(struct forwarder *forwarder, struct forward_job *job, uint
 
 /* Returns how many requests the next value has, or -1 if it is no list of requests. Each one begins
  * as soon as it is read, so that the service works meanwhile. */
-static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint64_t now_ms)
+static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint64_t from_ms,
+                      uint64_t now_ms)
 {
     int count = 0;
     json_scan_enter(scan, KIND_ARRAY);
@@ -130,7 +186,7 @@ static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint6
             TAILQ_REMOVE(&forwarder->spare, job, link);
         else
             job = memory_new_zeroed(1, sizeof *job);
-        if (forwarder->working >= forwarder->max || !forward_job_read(job, scan, now_ms)) {
+        if (forwarder->working >= forwarder->max || !forward_job_read(job, scan, from_ms, now_ms)) {
             TAILQ_INSERT_TAIL(&forwarder->spare, job, link);
             return -1;
         }
@@ -142,7 +198,7 @@ static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint6
 
 /* ---- Answers of the node ---- */
 
-static void tell_state(struct forwarder *forwarder, const struct channel *channel,
+static void tell_state(struct forwarder *forwarder, const struct forward_channel *channel,
                        bool has_publishers)
 {
     if (!forwarder->has_connected || forwarder->told_status >= 0)
@@ -158,11 +214,11 @@ static void tell_state(struct forwarder *forwarder, const struct channel *channe
 }
 
 /* Plans the next poll after an empty one. One that was woken has waited, but not to its end. */
-static void plan_poll(struct forwarder *forwarder, const struct channel *channel,
+static void plan_poll(struct forwarder *forwarder, const struct forward_channel *channel,
                       const struct answer *answer, uint64_t now_ms)
 {
     uint64_t waited_ms = now_ms - channel->began_ms;
-    bool is_idle = forwarder->working == 0 && TAILQ_EMPTY(&forwarder->done);
+    bool is_idle = forwarder->working == 0 && TAILQ_EMPTY(&forwarder->done) && !forwarder->has_more;
     bool has_ended = answer->retry_after_ms > 0 || waited_ms + 1 >= channel->wait_seconds * 1000u;
     uint64_t rest_ms = answer->retry_after_ms;
     if (!has_ended && waited_ms < PULL_FRESH_MS / 2)
@@ -172,35 +228,50 @@ static void plan_poll(struct forwarder *forwarder, const struct channel *channel
     forwarder->rest_ms = now_ms + rest_ms;
 }
 
+static void note_stale(struct forwarder *forwarder)
+{
+    if (forwarder->has_repeated)
+        return;
+    forward_reading_late(&forwarder->reading);
+    fputs("results came too late, or the leader has changed: their messages may come again\n",
+          stderr);
+}
+
 /* Returns false if the answer is not that to a poll. */
-static bool take_answer(struct forwarder *forwarder, struct channel *channel,
+static bool take_answer(struct forwarder *forwarder, struct forward_channel *channel,
                         const struct answer *answer, uint64_t now_ms)
 {
     struct json_scan scan = json_scan_of(answer->body);
     struct json_value name, value = {0}, stale = {0};
     uint64_t publishers = 0;
     int count = -1;
+    bool has_more = false;
+    uint64_t from_ms = channel == &forwarder->poll
+                           ? forward_reading_end(&forwarder->reading, answer->body.length, now_ms)
+                           : now_ms;
     json_scan_enter(&scan, KIND_OBJECT);
     while (json_scan_name(&scan, &name)) {
-        if (json_value_is(&name, "data") ? (count = begin_jobs(forwarder, &scan, now_ms)) < 0
-                                         : !json_scan_value(&scan, &value))
+        if (json_value_is(&name, "data")
+                ? (count = begin_jobs(forwarder, &scan, from_ms, now_ms)) < 0
+                : !json_scan_value(&scan, &value))
             return false;
         if (json_value_is(&name, "stale"))
             stale = value;
         else if (json_value_is(&name, "publishers"))
             (void)json_value_u64(&value, &publishers);
+        else if (json_value_is(&name, "more"))
+            has_more = value.kind == KIND_TRUE;
     }
     if (count < 0 || stale.kind != KIND_ARRAY)
         return false;
     if (count > 0 && flag_given(forwarder->invocation, "json"))
         answer_print(answer);
-    /* After a failure, the node may have had them already. */
-    if (stale.span.length > strlen("[]") && forwarder->failures == 0)
-        fputs("results came too late, or the leader has changed: their messages may come again\n",
-              stderr);
+    if (stale.span.length > strlen("[]"))
+        note_stale(forwarder);
     forwarder->failures = 0;
     if (channel != &forwarder->poll)
         return true;
+    forwarder->has_more = has_more;
     /* A leader that steps down has no publishers any more. */
     if (publishers > 0 || now_ms - channel->began_ms + 1 >= channel->wait_seconds * 1000u)
         tell_state(forwarder, channel, publishers > 0);
@@ -211,18 +282,21 @@ static bool take_answer(struct forwarder *forwarder, struct channel *channel,
 
 /* Once it has worked it never gives up, because nobody may be there to start it again. The first
  * failure is usually a connection that has closed, or a change of the leader. */
-static void take_failure(struct forwarder *forwarder, const struct channel *channel,
+static void take_failure(struct forwarder *forwarder, const struct forward_channel *channel,
                          const struct answer *answer, uint64_t now_ms)
 {
     const char *code = json_text_of(answer->json, "code");
-    bool is_final = !forwarder->has_connected && !answer_is_transient(answer) && code[0] != '\0' &&
-                    strcmp(code, "second_fetcher") != 0;
+    bool is_second = strcmp(code, "second_fetcher") == 0;
+    uint64_t most_ms = is_second ? TAKEOVER_MS : RETRY_MS_MAX;
+    bool is_final =
+        !forwarder->has_connected && !answer_is_transient(answer) && code[0] != '\0' && !is_second;
     uint32_t before = forwarder->failures++;
     uint64_t wait_ms = before == 0 ? 0 : (uint64_t)RETRY_MS_FIRST << (before < 8 ? before - 1 : 7);
-    if (wait_ms > RETRY_MS_MAX)
-        wait_ms = RETRY_MS_MAX;
+    if (wait_ms > most_ms)
+        wait_ms = most_ms;
     forwarder->retry_ms = now_ms + wait_ms - (forwarder->id + now_ms) % (wait_ms / 4 + 1);
-    if (is_final || (before > 0 && forwarder->told_status != answer->status)) {
+    if (is_final ||
+        (before > (is_second ? QUIET_CONFLICTS : 0) && forwarder->told_status != answer->status)) {
         client_report(channel->client, forwarder->invocation, answer);
         if (!is_final)
             fputs("  Trying again until it works.\n", stderr);
@@ -233,7 +307,7 @@ static void take_failure(struct forwarder *forwarder, const struct channel *chan
 }
 
 /* The node or a proxy has refused a poll for its size. Repeated as it is, it would block all work. */
-static void shrink_results(struct forwarder *forwarder, const struct channel *channel)
+static void shrink_results(struct forwarder *forwarder, const struct forward_channel *channel)
 {
     struct forward_job *first = TAILQ_FIRST(&channel->results);
     if (first == NULL)
@@ -249,27 +323,45 @@ static void shrink_results(struct forwarder *forwarder, const struct channel *ch
     }
 }
 
-static void end_poll(struct forwarder *forwarder, struct channel *channel, CURLcode code,
+static void repeat_results(struct forwarder *forwarder, struct forward_channel *channel)
+{
+    forwarder->has_repeated |= !TAILQ_EMPTY(&channel->results);
+    TAILQ_CONCAT(&forwarder->done, &channel->results, link);
+}
+
+static void end_poll(struct forwarder *forwarder, struct forward_channel *channel, CURLcode code,
                      uint64_t now_ms)
 {
-    struct answer answer = client_end(channel->client, code);
-    channel->easy = NULL;
+    struct answer answer = forward_channel_end(channel, code);
     if (answer.status == 200 && take_answer(forwarder, channel, &answer, now_ms)) {
+        forwarder->has_repeated &= TAILQ_EMPTY(&channel->results);
         TAILQ_CONCAT(&forwarder->spare, &channel->results, link);
+        if (channel == &forwarder->report)
+            forwarder->failed_reports = 0;
         return;
     }
+    if (channel->tells_reading && answer.status == 400) {
+        forward_reading_refused(&forwarder->reading, now_ms);
+        TAILQ_CONCAT(&forwarder->done, &channel->results, link);
+        return;
+    }
+    if (answer.failure != CLIENT_ANSWERED)
+        forwarder->poll.reconnects = forwarder->report.reconnects = true;
+    if (channel == &forwarder->report && forwarder->failed_reports < PATIENCE_DOUBLINGS_MAX)
+        forwarder->failed_reports++;
     if (answer.status / 100 == 2)
         answer_unreadable(&answer);
     if (answer.status == 413)
         shrink_results(forwarder, channel);
     (void)client_tries_next(channel->client, &answer);
-    TAILQ_CONCAT(&forwarder->done, &channel->results, link);
+    repeat_results(forwarder, channel);
     take_failure(forwarder, channel, &answer, now_ms);
 }
 
 /* ---- Polls ---- */
 
-static void write_results(struct forwarder *forwarder, struct channel *channel, uint64_t now_ms)
+static void write_results(struct forwarder *forwarder, struct forward_channel *channel,
+                          uint64_t now_ms)
 {
     struct encoder *body = &channel->body;
     struct forward_job *job;
@@ -288,35 +380,73 @@ static void write_results(struct forwarder *forwarder, struct channel *channel, 
         encoder_u8(body, ']');
 }
 
-/* The first poll does not wait, so that a person learns at once whether it works. */
-static void begin_poll(struct forwarder *forwarder, struct channel *channel, uint64_t max,
+/* The first poll does not wait, so that a person learns at once whether it works. Nor does one after
+ * a failure, which may have been a gateway's time-out. */
+static uint32_t next_wait_seconds(const struct forwarder *forwarder)
+{
+    if (!forwarder->has_connected || forwarder->told_status >= 0 || forwarder->failures > 0)
+        return 0;
+    return forwarder->interval_ms > 0 && !forwarder->has_more ? INTERVAL_WAIT_SECONDS
+                                                              : forwarder->wait_seconds;
+}
+
+/* Returns when to say that the poll's answer is still arriving; 0: never. */
+static uint64_t reading_due_ms(const struct forwarder *forwarder)
+{
+    const struct forward_channel *poll = &forwarder->poll;
+    return poll->is_answering && forward_channel_silent_ms(poll) >= forwarder->reading.told_ms
+               ? forward_reading_due_ms(&forwarder->reading)
+               : 0;
+}
+
+static void begin_poll(struct forwarder *forwarder, struct forward_channel *channel, uint64_t max,
                        uint64_t now_ms)
 {
-    struct endpoint node;
-    channel->began_ms = now_ms;
-    channel->wait_seconds = !forwarder->has_connected || forwarder->told_status >= 0 ? 0
-                            : forwarder->interval_ms > 0 ? INTERVAL_WAIT_SECONDS
-                                                         : PULL_WAIT_SECONDS;
+    channel->wait_seconds = next_wait_seconds(forwarder);
+    channel->tells_reading = max > 0 ? forward_reading_begin(&forwarder->reading, now_ms)
+                                     : reading_due_ms(forwarder) != 0;
+    if (channel->tells_reading)
+        forward_reading_told(&forwarder->reading, now_ms);
     channel->body.length = 0;
     encoder_print(&channel->body, "{\"max\":%" PRIu64 ",\"fetcher\":\"%" PRIx64 "\"", max,
                   forwarder->id);
     if (channel->wait_seconds != PULL_WAIT_SECONDS)
         encoder_print(&channel->body, ",\"wait_seconds\":%u", channel->wait_seconds);
+    if (channel->tells_reading)
+        encoder_print(&channel->body, ",\"reading\":%s", max > 0 ? "false" : "true");
     write_results(forwarder, channel, now_ms);
     encoder_u8(&channel->body, '}');
-    channel->easy = client_begin(channel->client,
-                                 &(struct client_request){.method = "POST",
-                                                          .path = "/api/pull",
-                                                          .body = encoder_slice(&channel->body),
-                                                          .any_body = true,
-                                                          .is_raw = true});
-    bool is_near = endpoint_of_url(slice_text(client_url(channel->client)), &node) &&
-                   endpoint_is_loopback(&node);
-    curl_easy_setopt(channel->easy, CURLOPT_ACCEPT_ENCODING, is_near ? NULL : "gzip");
-    /* A connection of HTTP/2 would be used again after a NAT has forgotten it. */
-    curl_easy_setopt(channel->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_multi_add_handle(forwarder->multi, channel->easy);
+    forward_channel_begin(channel, forwarder->multi, now_ms);
     forwarder->gather_ms = 0;
+}
+
+/* A poll always gets the longer time, since its answer may have requests. So does a report that
+ * shares the line with such an answer. */
+static uint64_t patience_ms(const struct forwarder *forwarder,
+                            const struct forward_channel *channel)
+{
+    if (channel == &forwarder->poll || forwarder->poll.is_answering)
+        return forwarder->wait_seconds * 1000u + PATIENCE_MS;
+    return (uint64_t)PATIENCE_MS << forwarder->failed_reports;
+}
+
+/* Gives up on a connection that is silent. Returns when to look again; 0: never. */
+static uint64_t check_silence(struct forwarder *forwarder, struct forward_channel *channel,
+                              uint64_t now_ms)
+{
+    if (channel->easy == NULL)
+        return 0;
+    uint64_t silent_ms = forward_channel_silent_ms(channel);
+    uint64_t end_ms = silent_ms + patience_ms(forwarder, channel);
+    bool may_repeat =
+        channel == &forwarder->poll && !channel->is_answering && !TAILQ_EMPTY(&channel->results);
+    if (end_ms <= now_ms)
+        end_poll(forwarder, channel, CURLE_ABORTED_BY_CALLBACK, now_ms);
+    else if (may_repeat && silent_ms + REPEAT_MS <= now_ms)
+        repeat_results(forwarder, channel);
+    else
+        return may_repeat ? silent_ms + REPEAT_MS : end_ms;
+    return now_ms;
 }
 
 /* Sends what is due. Returns when to look again without an event; 0: never. */
@@ -326,24 +456,23 @@ static uint64_t send_due(struct forwarder *forwarder, uint64_t now_ms)
         return forwarder->retry_ms;
     if (forwarder->working > 0 && now_ms < forwarder->gather_ms)
         return forwarder->gather_ms;
-    bool may_poll =
-        forwarder->poll.easy == NULL && forwarder->working < forwarder->max && !is_stopping;
+    bool may_poll = forwarder->poll.easy == NULL && forwarder->working < forwarder->max &&
+                    !forwarder->lacks_service && !is_stopping;
     if (may_poll && now_ms >= forwarder->rest_ms)
         begin_poll(forwarder, &forwarder->poll, forwarder->max - forwarder->working, now_ms);
-    if (!TAILQ_EMPTY(&forwarder->done) && forwarder->report.easy == NULL)
+    uint64_t report_ms = TAILQ_EMPTY(&forwarder->done) ? reading_due_ms(forwarder) : now_ms;
+    if (report_ms != 0 && report_ms <= now_ms && forwarder->report.easy == NULL)
         begin_poll(forwarder, &forwarder->report, 0, now_ms);
-    return may_poll && now_ms < forwarder->rest_ms ? forwarder->rest_ms : 0;
+    return sooner(may_poll && now_ms < forwarder->rest_ms ? forwarder->rest_ms : 0,
+                  now_ms < report_ms ? report_ms : 0);
 }
 
 /* Returns whether a stop would lose nothing. A poll that has waited gets no requests any more. */
 static bool may_stop(const struct forwarder *forwarder, uint64_t now_ms)
 {
-    const struct channel *poll = &forwarder->poll;
-    long status = 0;
-    if (poll->easy != NULL)
-        curl_easy_getinfo(poll->easy, CURLINFO_RESPONSE_CODE, &status);
-    bool is_polling =
-        poll->easy != NULL && (status != 0 || now_ms < poll->began_ms + PULL_FRESH_MS * 3 / 2);
+    const struct forward_channel *poll = &forwarder->poll;
+    bool is_polling = poll->easy != NULL &&
+                      (poll->is_answering || now_ms < poll->began_ms + PULL_FRESH_MS * 3 / 2);
     bool has_results = !TAILQ_EMPTY(&forwarder->done) || forwarder->report.easy != NULL;
     return forwarder->working == 0 &&
            (forwarder->failures >= FAILURES_AT_STOP || (!is_polling && !has_results));
@@ -360,10 +489,11 @@ static bool perform(struct forwarder *forwarder)
         CURL *easy = message->easy_handle;
         CURLcode code = message->data.result;
         has_ended = true;
-        curl_multi_remove_handle(forwarder->multi, easy);
         end_poll(forwarder, easy == forwarder->poll.easy ? &forwarder->poll : &forwarder->report,
                  code, clock_ms());
     }
+    forward_channel_watch(&forwarder->poll, clock_ms());
+    forward_channel_watch(&forwarder->report, clock_ms());
     return has_ended;
 }
 
@@ -385,6 +515,9 @@ static void run_loop(struct forwarder *forwarder)
     while (forwarder->status == STATUS_DONE && !(is_stopping && may_stop(forwarder, clock_ms()))) {
         uint64_t now_ms = clock_ms();
         uint64_t next_ms = send_due(forwarder, now_ms);
+        next_ms = sooner(next_ms, check_silence(forwarder, &forwarder->poll, now_ms));
+        next_ms = sooner(next_ms, check_silence(forwarder, &forwarder->report, now_ms));
+        next_ms = sooner(next_ms, check_service(forwarder, now_ms));
         uint64_t wait_ms = is_stopping ? STOPPING_TURN_MS : TURN_MS_MAX;
         if (next_ms != 0 && next_ms - now_ms < wait_ms)
             wait_ms = next_ms - now_ms;
@@ -444,36 +577,24 @@ static void read_service(struct forwarder *forwarder, struct encoder *authorizat
     forwarder->printer->signer = secret != NULL ? signer_new() : NULL;
 }
 
-static void channel_open(struct channel *channel, const struct invocation *invocation)
-{
-    channel->client = client_new(invocation);
-    TAILQ_INIT(&channel->results);
-}
-
-static void channel_close(struct forwarder *forwarder, struct channel *channel)
-{
-    if (channel->easy != NULL) {
-        curl_multi_remove_handle(forwarder->multi, channel->easy);
-        (void)client_end(channel->client, CURLE_ABORTED_BY_CALLBACK);
-    }
-    TAILQ_CONCAT(&forwarder->spare, &channel->results, link);
-    encoder_close(&channel->body);
-}
-
 static void forwarder_close(struct forwarder *forwarder)
 {
     struct forward_job *job, *next;
     signal(SIGINT, SIG_DFL);
     signal(SIGTERM, SIG_DFL);
-    channel_close(forwarder, &forwarder->poll);
-    channel_close(forwarder, &forwarder->report);
+    forward_channel_close(&forwarder->poll);
+    forward_channel_close(&forwarder->report);
+    if (forwarder->check->service != NULL)
+        http_call_cancel(&forwarder->check->call);
+    forward_job_free(forwarder->check);
+    TAILQ_CONCAT(&forwarder->spare, &forwarder->poll.results, link);
+    TAILQ_CONCAT(&forwarder->spare, &forwarder->report.results, link);
     TAILQ_CONCAT(&forwarder->spare, &forwarder->done, link);
     TAILQ_FOREACH_SAFE(job, &forwarder->spare, link, next)
     forward_job_free(job);
     forward_service_close(&forwarder->service);
     curl_multi_cleanup(forwarder->multi);
-    client_free(forwarder->poll.client);
-    client_free(forwarder->report.client);
+    curl_global_cleanup();
     if (forwarder->printer != NULL)
         signer_free(forwarder->printer->signer);
     free(forwarder->printer);
@@ -498,13 +619,20 @@ static int run(struct invocation *invocation)
     if (seconds > 24 * 3600)
         usage_error(invocation, "--interval is longer than a day");
     forwarder.interval_ms = seconds * 1000;
+    seconds = flag_number(invocation, "wait", PULL_WAIT_SECONDS);
+    if (seconds < INTERVAL_WAIT_SECONDS || seconds > PULL_WAIT_SECONDS_MAX)
+        usage_error(invocation, "--wait is %" PRIu64 ", expected %d to %d seconds", seconds,
+                    INTERVAL_WAIT_SECONDS, PULL_WAIT_SECONDS_MAX);
+    forwarder.wait_seconds = (uint32_t)seconds;
     read_service(&forwarder, &authorization);
     if (getentropy(&forwarder.id, sizeof forwarder.id) != 0)
         abort(); /* Only a kernel without it fails for so few bytes. */
     TAILQ_INIT(&forwarder.done);
     TAILQ_INIT(&forwarder.spare);
-    channel_open(&forwarder.poll, invocation);
-    channel_open(&forwarder.report, invocation);
+    forward_channel_open(&forwarder.poll, invocation);
+    forward_channel_open(&forwarder.report, invocation);
+    forwarder.check = memory_new_zeroed(1, sizeof *forwarder.check);
+    curl_global_init(CURL_GLOBAL_DEFAULT);
     interrupted = forwarder.multi = curl_multi_init();
     forward_service_open(&forwarder.service, (uint32_t)forwarder.max, forward_job_allows);
     signal(SIGPIPE, SIG_IGN);
@@ -526,6 +654,11 @@ static const struct flag flags[] = {
      .value = "SECONDS",
      .help = "pause so long when there is nothing to fetch, such as 15m on a metered line "
              "(default: wait at the node)"},
+    {.name = "wait",
+     .kind = FLAG_NUMBER,
+     .value = "SECONDS",
+     .help =
+         "let a poll wait so long at the node; less than the time-out of any proxy (default: 25)"},
     {.name = "bearer-token",
      .kind = FLAG_TEXT,
      .value = "TOKEN",

@@ -69,7 +69,8 @@ static bool read_method(struct forward_job *job, const struct json_value *value)
     return false;
 }
 
-bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t now_ms)
+bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t from_ms,
+                      uint64_t now_ms)
 {
     struct json_value name, value;
     uint64_t seconds = 0;
@@ -79,7 +80,7 @@ bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t 
     job->method = HTTP_POST;
     job->head.field_count = 0;
     job->field_count = job->response.length = 0;
-    job->is_late = false;
+    job->is_late = job->may_repeat = job->is_in_doubt = job->lacks_service = false;
     job->retry_seconds = job->status = 0;
     job->failure = job->headers = slice_of(NULL, 0);
     while (good && json_scan_member(scan, &name, &value)) {
@@ -97,13 +98,25 @@ bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t 
             good = read_headers(job, value.span);
         else if (json_value_is(&name, "seconds_timeout"))
             good = json_value_u64(&value, &seconds);
+        else if (json_value_is(&name, "may_repeat"))
+            job->may_repeat = value.kind == KIND_TRUE;
     }
     job->head.method = slice_text(http_method_text(job->method));
     job->timeout_ms = seconds * 1000;
     job->began_ms = now_ms;
+    job->expires_ms = (from_ms < now_ms ? from_ms : now_ms) + job->timeout_ms;
     json_scan_leave(scan, KIND_ARRAY);
     return good && scan->failure == NULL && job->receipt.length > 0 && seconds > 0 &&
            seconds <= INT32_MAX / 1000;
+}
+
+/* It has always expired, so forward_job_allows() refuses it once it has a connection. */
+void forward_job_make_check(struct forward_job *job)
+{
+    enum { CHECK_MS = 10 * 1000 };
+    arena_close(&job->arena);
+    job->head.target = slice_text("/");
+    job->timeout_ms = CHECK_MS;
 }
 
 static bool is_link(const struct forward_job *job)
@@ -150,11 +163,14 @@ static void add_header(struct forward_job *job, struct slice name, const char *b
 /* Each one goes in front. For libcurl, "name;" is a header with an empty value. */
 static void set_headers(struct forward_job *job)
 {
+    static const char mark[] = "postoffice-maybe-duplicate";
     const struct slice none = slice_text("");
     job->call.exchange.headers = NULL;
     add_header(job, slice_text("Expect:"), "", none);
     if (job->service->authorization != NULL)
         add_header(job, slice_text(job->service->authorization), "", none);
+    if (job->is_in_doubt && head_find(job->head.fields, job->head.field_count, mark) < 0)
+        add_header(job, slice_text(mark), ": ", slice_text("true"));
     for (size_t i = job->field_count; i-- > 0;) {
         const struct head_field *field = &job->fields[i];
         if (may_pass(field))
@@ -180,7 +196,12 @@ static void fail(struct forward_job *job, unsigned status, struct slice text)
     encoder_bytes(&job->response, text);
 }
 
-static void begin_call(struct forward_job *job, struct slice url)
+void forward_job_give_back(struct forward_job *job)
+{
+    fail(job, 0, slice_text("not sent: its time-out has passed"));
+}
+
+static void begin_call(struct forward_job *job, struct slice url, bool is_fresh)
 {
     struct http_exchange *exchange = &job->call.exchange;
     set_headers(job);
@@ -190,7 +211,7 @@ static void begin_call(struct forward_job *job, struct slice url)
     exchange->started_us = clock_us() - (uint64_t)REPORT_MS * 1000u;
     exchange->answer = &job->response;
     exchange->body_bytes_max = RESPONSE_BYTES_MAX;
-    exchange->fresh = false;
+    exchange->fresh = is_fresh;
     exchange->shows_success = is_test(job);
     publisher_connections_prepare(job->service->reuse, SERVICE_ID, exchange);
     http_call_begin(&job->call, url);
@@ -210,19 +231,18 @@ bool forward_job_begin(struct forward_job *job, struct forward_service *service,
     write_url(&url, service->url, job->head.target);
     bool fits = url.length <= BOUND_TARGET;
     if (fits)
-        begin_call(job, encoder_slice(&url));
+        begin_call(job, encoder_slice(&url), job->expires_ms == 0);
     else
         fail(job, 0, slice_text("the URL with the path is too long"));
     encoder_close(&url);
     return fits;
 }
 
-/* After its time-out, the node may have handed out the next ones. */
 bool forward_job_allows(void *context, struct http_exchange *exchange)
 {
     const struct forward_job *job = container_of(exchange, struct forward_job, call.exchange);
     (void)context;
-    return clock_ms() < job->began_ms + job->timeout_ms;
+    return clock_ms() < job->expires_ms;
 }
 
 /* The node must not learn the service's token, and the line may be metered. */
@@ -241,26 +261,52 @@ static void keep_answer(struct forward_job *job)
     job->headers = attempt.answer_headers;
 }
 
-void forward_job_end(struct forward_job *job)
+/* A service may close a kept connection just as a request goes out. Like a node, this repeats the
+ * request at once on a new one. */
+static bool repeats(struct forward_job *job)
+{
+    const struct http_exchange *exchange = &job->call.exchange;
+    bool may_have_arrived = attempt_may_have_arrived(&exchange->attempt);
+    struct encoder url = {0};
+    if (!exchange->stale || exchange->fresh || exchange->not_sent ||
+        (may_have_arrived && !job->may_repeat) || clock_ms() >= job->expires_ms)
+        return false;
+    job->is_in_doubt = may_have_arrived;
+    job->response.length = 0;
+    write_url(&url, job->service->url, job->head.target);
+    begin_call(job, encoder_slice(&url), true);
+    encoder_close(&url);
+    return true;
+}
+
+/* A failure after a request in doubt is reported as 502, so that the node learns of the doubt. */
+bool forward_job_end(struct forward_job *job)
 {
     const struct http_exchange *exchange = &job->call.exchange;
     const struct attempt *attempt = &exchange->attempt;
     uint64_t now_ms = clock_wall_ms();
     publisher_connections_learn(job->service->reuse, SERVICE_ID, exchange);
     publisher_connections_release(job->service->reuse, SERVICE_ID);
-    if (attempt->status >= 200 && attempt->status <= 599) {
+    if (repeats(job))
+        return false;
+    bool is_unsent = attempt->status == 0 && !attempt_may_have_arrived(attempt);
+    job->lacks_service = is_unsent && !exchange->not_sent;
+    if (exchange->not_sent && !job->is_in_doubt) {
+        forward_job_give_back(job);
+    } else if (attempt->status >= 200 && attempt->status <= (job->is_in_doubt ? 299 : 599)) {
         job->status = attempt->status;
         if (exchange->hold_until_ms > now_ms)
             job->retry_seconds = (exchange->hold_until_ms - now_ms + 999) / 1000;
         if (!is_link(job))
             keep_answer(job);
-    } else if (attempt->status == 0 && !attempt_may_have_arrived(attempt)) {
+    } else if (is_unsent && !job->is_in_doubt) {
         fail(job, 0, attempt->response);
     } else {
         job->is_late = attempt->class == ATTEMPT_TIMEOUT;
         fail(job, STATUS_BAD_GATEWAY,
              slice_text(job->is_late ? "no answer in time" : "no complete answer"));
     }
+    return true;
 }
 
 /* ---- The result ---- */

@@ -27,12 +27,17 @@ struct forward_job {
     struct slice body;
     uint64_t timeout_ms;
     uint64_t began_ms;
+    uint64_t
+        expires_ms; /* From then on the node may have handed out its copy, and the next ones. */
+    bool may_repeat;
+    bool is_in_doubt; /* It is being repeated, and may have arrived the first time. */
     /* Its call. */
     struct forward_service *service; /* NULL: it has made none yet. */
     struct http_call call;
     /* The result. */
     bool is_late; /* There is none: the node's time-out has passed. */
     unsigned status;
+    bool lacks_service;   /* No connection could be made. */
     struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
@@ -40,15 +45,22 @@ struct forward_job {
     struct kept_answer kept;
 };
 
-/* Reads the next element of a poll's `data`. Returns false if it is no request. */
-bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t now_ms);
+/* Reads the next element of a poll's `data`, whose time-out has run since `from_ms` at the earliest.
+ * Returns false if it is no request. */
+bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t from_ms,
+                      uint64_t now_ms);
+/* Makes it a job that only connects to the service. */
+void forward_job_make_check(struct forward_job *job);
+/* Gives it the result of one that has expired. */
+void forward_job_give_back(struct forward_job *job);
 /* Returns false if the job has its result already. Otherwise done() will be called, and must call
  * forward_job_end(). */
 bool forward_job_begin(struct forward_job *job, struct forward_service *service,
                        http_call_done done);
 /* For forward_service_open(). */
 bool forward_job_allows(void *context, struct http_exchange *exchange);
-void forward_job_end(struct forward_job *job);
+/* Returns false if the request goes out again, and done() will be called once more. */
+bool forward_job_end(struct forward_job *job);
 /* Appends a line for a person. */
 void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool has_colours,
                           struct encoder *out);

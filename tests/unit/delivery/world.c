@@ -249,17 +249,23 @@ static void port_send(void *context, const struct delivery_send *send)
 static void new_scheduler(struct world *world)
 {
     world->restrictions = (struct restrictions){0};
-    const struct delivery_port port = {.context = world,
-                                       .accepts = port_accepts,
-                                       .holds_lease = port_holds_lease,
-                                       .propose = port_propose,
-                                       .propose_joined = port_propose_joined,
-                                       .read = port_read,
-                                       .send = port_send,
-                                       .recall = port_recall,
-                                       .cancel = port_cancel,
-                                       .wake = port_wake,
-                                       .clock_us = port_clock_us};
+    struct delivery_port port = {.context = world,
+                                 .accepts = port_accepts,
+                                 .holds_lease = port_holds_lease,
+                                 .propose = port_propose,
+                                 .propose_joined = port_propose_joined,
+                                 .read = port_read,
+                                 .send = port_send,
+                                 .recall = port_recall,
+                                 .cancel = port_cancel,
+                                 .wake = port_wake,
+                                 .clock_us = port_clock_us};
+    if (world->target != NULL) {
+        port.send = world->target->send;
+        port.recall = world->target->recall;
+        port.cancel = world->target->cancel;
+        port.demand = world->target->demand;
+    }
     const struct scheduler_options options = {
         .sends_max = world->sends_max, .seed = world->random, .restrictions = &world->restrictions};
     world->scheduler = scheduler_new(&port, &options);

@@ -45,6 +45,9 @@ struct world {
     struct store *store;
     struct scheduler *scheduler;
     struct restrictions restrictions;
+    /* Its send(), recall(), cancel() and demand() replace the receivers, from the next leader on.
+     * They get the world as their context. May be NULL. */
+    const struct delivery_port *target;
     uint32_t sends_max;
     uint64_t random;
     uint64_t now_ms;

@@ -1978,7 +1978,7 @@ export interface components {
          * @description Later versions may add kinds.
          * @enum {unknown}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "inbox_refuses" | "site_silent" | "publisher_stuck" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {unknown}
@@ -2114,6 +2114,8 @@ export interface components {
             results?: components["schemas"]["PullResult"][];
             /** @description Names the process that polls. A token that has a link may have only one at a time. */
             fetcher?: string;
+            /** @description Needs fetcher. If it is given, a large answer adds at most five seconds to the time-out of its requests. true: an earlier answer is still arriving, so that time begins anew. */
+            reading?: boolean;
         };
         PullResult: {
             receipt: string;
@@ -2145,6 +2147,8 @@ export interface components {
             body?: string;
             /** @description For a body that is not UTF-8. */
             body_base64?: string;
+            /** @description false under at_most_once. */
+            may_repeat?: boolean;
         };
         KeySelection: {
             key: string;
@@ -3877,6 +3881,8 @@ export interface operations {
                         stale: string[];
                         /** @description How many publishers name this token, in its topics. */
                         publishers: number;
+                        /** @description true: the poll has waited to its end although messages are left, as under a rate limit. */
+                        more?: boolean;
                     };
                 };
             };

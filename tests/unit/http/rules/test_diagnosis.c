@@ -74,7 +74,9 @@ static void test_the_first_failure_is_named_at_once(void **state)
     view.publisher.options.oauth_token_url = slice_text("https://login/");
     expect_text(CAUSE_FAILING, "The target cannot be reached, or there is no token for it.");
     let_fail(ATTEMPT_HTTP_4XX, 401);
-    assert_string_equal(expect(CAUSE_FAILING).advice, "Check the publisher's credentials.");
+    assert_string_equal(expect(CAUSE_FAILING).advice,
+                        "Check the publisher's credentials. Behind an inbox, check that the "
+                        "receiver has its secret.");
     let_fail(ATTEMPT_HTTP_4XX, 405);
     assert_string_equal(expect(CAUSE_FAILING).advice, "Check the publisher's method and URL.");
     view.counts.last_delivered_ms = NOW_MS;

@@ -1,0 +1,36 @@
+/* pull_suspects.h - the workers that have failed at their last request of one publisher: they have
+ * not reached their service, or brought no result in time.
+ *
+ * A *suspect* gets single requests with pauses between them, and only those that the others have left.
+ * So it takes no work from a healthy worker, and shows when it has recovered.
+ * No I/O. Times are monotonic. Thread: the loop. */
+#ifndef POSTOFFICE_DELIVERY_PULL_SUSPECTS_H
+#define POSTOFFICE_DELIVERY_PULL_SUSPECTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A suspect that gets nothing gets its turn at a first attempt after at least so long. The lowest rate limit lets a
+ * request go within that time. */
+enum { PULL_SUSPECT_MS = 90 * 1000 };
+
+/* Zero-initialised: none. */
+struct pull_suspects {
+    struct pull_suspect *all;
+    size_t count;
+    size_t capacity;
+};
+void pull_suspects_close(struct pull_suspects *suspects);
+
+/* Notes that a worker has failed at a request that it has held for so long. */
+void pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
+                       uint64_t now_ms);
+/* Notes that its service has answered. */
+void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker);
+void pull_suspects_note_fetch(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
+/* Returns whether a worker may have a request that has waited since `added_ms`. */
+bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, uint64_t added_ms,
+                         bool is_retry, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,377 @@
+/* The law of pull: while one healthy worker polls, a message under at_least_once waits at most the
+ * larger of seconds_timeout and wait_seconds, plus ten seconds, for each worker or connection that has
+ * failed. Its backoff, its order and a rate limit come on top.
+ *
+ * The real scheduler, store and queue serve workers that are generated from a seed.
+ * POSTOFFICE_PULL_SEEDS says how many. */
+#include "src/delivery/pull_queue.h"
+#include "storage/model/options.h"
+#include "world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum {
+    DEFAULT_SEEDS = 60,
+    TICK_MS = 50,
+    WORKERS_MAX = 4,
+    HELD_MAX = 16,
+    MESSAGES = 120,
+    FAULTS_MS = 30 * 1000, /* Workers fail within so long. */
+    SLACK_MS = 10 * 1000,
+    LARGE_BYTES = 1000 * 1000,
+};
+
+enum fault { HEALTHY, DIES, FREEZES, MOVES, LOSES_SERVICE, SERVICE_HANGS, FAULTS };
+enum rule_off { ALL_RULES, WORKERS_UNKNOWN, READING_UNSAID };
+
+struct worker {
+    uint64_t fetcher;
+    uint32_t max;
+    enum fault fault;
+    uint64_t fails_ms;
+    uint64_t returns_ms;
+    uint64_t ticket;  /* Of its last poll; its remainder is the worker's number. */
+    uint64_t next_ms; /* It polls then, also if the last poll has no answer. */
+    uint64_t read_ms; /* It reads an answer until then. */
+    uint64_t receipts[HELD_MAX];
+    uint32_t count;
+};
+
+struct request {
+    struct pull_request queued;
+    uint64_t position;
+};
+
+struct run {
+    struct world world;
+    struct pull_queue *queue;
+    struct publisher_options options;
+    enum rule_off off;
+    uint32_t wait_seconds;
+    size_t answer_bytes;
+    uint64_t reading_ms;
+    struct worker workers[WORKERS_MAX];
+    uint32_t worker_count;
+    struct {
+        uint64_t published_ms;
+        uint64_t delivered_ms;
+        uint32_t timeouts;
+    } messages[MESSAGES + 1]; /* By position. */
+    uint32_t delivered;
+};
+
+static struct run *run_of(void *world)
+{
+    return container_of(world, struct run, world);
+}
+
+/* ---- Between scheduler and queue ---- */
+
+static void port_send(void *world, const struct delivery_send *send)
+{
+    struct request *request = memory_new(sizeof *request);
+    struct delivery_send own = *send;
+    own.epoch = 1; /* The world has 0, which stands for a test. */
+    request->position = send->shared->position;
+    pull_queue_add(run_of(world)->queue, &request->queued, &own, run_of(world)->world.now_ms);
+}
+
+static void port_recall(void *world, uint32_t publisher_id)
+{
+    pull_queue_recall(run_of(world)->queue, publisher_id);
+}
+
+static void port_cancel(void *world, uint32_t publisher_id)
+{
+    pull_queue_cancel(run_of(world)->queue, publisher_id);
+}
+
+static struct demand port_demand(void *world, uint32_t publisher_id,
+                                 const struct publisher_options *options, struct slice topic)
+{
+    return pull_queue_demand(run_of(world)->queue, publisher_id, options, topic,
+                             run_of(world)->world.now_ms);
+}
+
+static bool on_wake(void *context, uint32_t publisher_id)
+{
+    struct world *world = context;
+    return scheduler_wake(world->scheduler, publisher_id, world->now_ms);
+}
+
+static bool on_allows(void *context, struct pull_request *queued)
+{
+    struct world *world = context;
+    return scheduler_admit(world->scheduler, queued->publisher_id, queued->token, world->now_ms);
+}
+
+static void report(struct run *run, struct pull_request *queued, enum attempt_class class)
+{
+    struct request *request = container_of(queued, struct request, queued);
+    uint64_t now_ms = run->world.now_ms;
+    const struct attempt attempt = {.class = class,
+                                    .status = class == ATTEMPT_OK ? 200 : 0,
+                                    .started_ms = queued->fetched_ms,
+                                    .duration_ms = (uint32_t)(now_ms - queued->fetched_ms)};
+    const struct target_result result = {.publisher_id = queued->publisher_id,
+                                         .token = queued->token,
+                                         .end = class == ATTEMPT_CONNECT ? TARGET_NOT_SENT
+                                                                         : TARGET_ATTEMPTED,
+                                         .attempt = &attempt};
+    run->messages[request->position].timeouts += class == ATTEMPT_TIMEOUT;
+    if (class == ATTEMPT_OK) {
+        run->messages[request->position].delivered_ms = now_ms;
+        run->delivered++;
+    }
+    scheduler_report(run->world.scheduler, &result, now_ms);
+    free(request);
+}
+
+static void on_end(void *world, struct pull_request *queued, enum pull_end end)
+{
+    if (end == PULL_CANCELLED)
+        free(container_of(queued, struct request, queued));
+    else
+        report(run_of(world), queued, end == PULL_TIMED_OUT ? ATTEMPT_TIMEOUT : ATTEMPT_CONNECT);
+}
+
+/* ---- Workers ---- */
+
+static enum fault fault_of(const struct worker *worker, uint64_t now_ms)
+{
+    return worker->fails_ms <= now_ms && now_ms < worker->returns_ms ? worker->fault : HEALTHY;
+}
+
+static void on_answer(void *world, struct pull_answer *answer)
+{
+    struct run *run = run_of(world);
+    struct worker *worker = &run->workers[answer->ticket % WORKERS_MAX];
+    uint64_t now_ms = run->world.now_ms;
+    bool arrives = worker->ticket == answer->ticket && fault_of(worker, now_ms) != MOVES;
+    struct pull_request *queued;
+    while ((queued = pull_queue_peek(run->queue, answer)) != NULL) {
+        if (!pull_queue_fetch(run->queue, answer, queued, now_ms))
+            continue;
+        pull_queue_allow_reading(run->queue, answer, queued, run->answer_bytes);
+        if (arrives)
+            worker->receipts[worker->count++] = queued->receipt;
+    }
+    if (arrives)
+        worker->next_ms = worker->read_ms = now_ms + (worker->count > 0 ? run->reading_ms : 0);
+}
+
+/* One that has lost its service, or whose service hangs, goes on polling as fast as it can. */
+static void work(struct run *run, struct worker *worker, uint64_t now_ms)
+{
+    enum fault fault = fault_of(worker, now_ms);
+    struct pull_poll poll = {.name = slice_text("w"),
+                             .fetcher =
+                                 run->off == WORKERS_UNKNOWN ? worker->ticket : worker->fetcher,
+                             .tells_reading = worker->fetcher != 0 && run->off != READING_UNSAID,
+                             .is_reading = now_ms < worker->read_ms};
+    if (fault == DIES || fault == FREEZES || fault == MOVES)
+        return;
+    if (poll.tells_reading && poll.is_reading && now_ms % (PULL_READING_MS / 2) < TICK_MS)
+        assert_int_equal(pull_queue_poll(run->queue, &poll, 0, now_ms), 0);
+    if (now_ms < worker->next_ms)
+        return;
+    for (uint32_t i = 0; fault != SERVICE_HANGS && i < worker->count; i++) {
+        struct pull_request *queued =
+            pull_queue_settle(run->queue, poll.name, worker->receipts[i], fault == HEALTHY, now_ms);
+        if (queued != NULL)
+            report(run, queued, fault == HEALTHY ? ATTEMPT_OK : ATTEMPT_CONNECT);
+    }
+    worker->count = 0;
+    worker->ticket += WORKERS_MAX;
+    worker->next_ms = now_ms + run->wait_seconds * 1000u + SLACK_MS / 2;
+    poll.max = worker->max;
+    poll.wait_seconds = run->wait_seconds;
+    assert_int_equal(pull_queue_poll(run->queue, &poll, worker->ticket, now_ms), 0);
+}
+
+/* ---- Runs ---- */
+
+#define ONE_OF(run, ...)                                                                           \
+    ((const uint32_t[]){__VA_ARGS__})[world_random(                                                \
+        &(run)->world, sizeof(uint32_t[]){__VA_ARGS__} / sizeof(uint32_t))]
+
+static struct run *run_new(uint64_t seed)
+{
+    static const struct delivery_port port = {
+        .send = port_send, .recall = port_recall, .cancel = port_cancel, .demand = port_demand};
+    struct run *run = memory_new_zeroed(1, sizeof *run);
+    const struct pull_events events = {&run->world, on_wake, on_allows, on_end, on_answer};
+    run->queue = pull_queue_new(&events, 1000, seed);
+    world_open(&run->world, seed);
+    run->world.steady = true;
+    run->world.target = &port;
+    world_crash(&run->world);
+    world_topic(&run->world);
+    publisher_options_init(&run->options);
+    run->options.target = slice_text("pull://w/");
+    run->wait_seconds = PULL_WAIT_SECONDS;
+    return run;
+}
+
+static void run_free(struct run *run)
+{
+    world_close(&run->world);
+    pull_queue_free(run->queue);
+    free(run);
+}
+
+/* A worker without a name that brings no results cannot be told from a new one. */
+static void generate(struct run *run)
+{
+    struct world *world = &run->world;
+    run->options.timeout_seconds = ONE_OF(run, 30, 30, 5, 60);
+    run->options.ordering =
+        ONE_OF(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
+    run->options.rate_limit_per_minute = ONE_OF(run, 0, 0, 0, 20);
+    run->wait_seconds = ONE_OF(run, 25, 25, 5, 50);
+    run->answer_bytes = ONE_OF(run, 0, 0, LARGE_BYTES);
+    run->worker_count = ONE_OF(run, 2, 2, 3, WORKERS_MAX);
+    uint64_t healthy = world_random(world, run->worker_count);
+    for (uint32_t i = 0; i < run->worker_count; i++) {
+        struct worker *worker = &run->workers[i];
+        worker->ticket = WORKERS_MAX + i;
+        worker->max = ONE_OF(run, 1, 10, HELD_MAX);
+        worker->fault = i == healthy ? HEALTHY : (enum fault)(1 + world_random(world, FAULTS - 1));
+        worker->fails_ms = world->now_ms + world_random(world, FAULTS_MS);
+        worker->returns_ms =
+            worker->fails_ms + (worker->fault == DIES ? UINT32_MAX
+                                : worker->fault == MOVES
+                                    ? 3000
+                                    : ONE_OF(run, 2000, 40000, UINT32_MAX, UINT32_MAX));
+        if (worker->fault == SERVICE_HANGS || run->answer_bytes > 0 || world_random(world, 2) == 0)
+            worker->fetcher = UINT64_MAX - i;
+    }
+}
+
+/* Publishes in bursts, one message a second on average. */
+static void deliver_all(struct run *run, uint32_t burst)
+{
+    struct world *world = &run->world;
+    uint32_t published = 0;
+    world_publisher_with(world, TOPIC, &run->options);
+    for (uint32_t ms = 0; run->delivered < MESSAGES && ms < 3600 * 1000; ms += TICK_MS) {
+        if (published < MESSAGES && ms % (burst * 1000) == 0) {
+            world_publish_keyed(world, TOPIC, burst);
+            for (uint32_t i = 0; i < burst; i++)
+                run->messages[++published].published_ms = world->now_ms;
+        }
+        for (uint32_t i = 0; i < run->worker_count; i++)
+            work(run, &run->workers[i], world->now_ms);
+        world_run_for(world, TICK_MS);
+        pull_queue_run(run->queue, world->now_ms);
+    }
+}
+
+/* Returns from when on neither its order nor the rate limit holds a message. */
+static uint64_t free_ms(const struct run *run, uint32_t position)
+{
+    uint64_t from_ms = run->messages[position].published_ms;
+    uint64_t key = run->world.messages[position].key;
+    uint32_t rate = run->options.rate_limit_per_minute;
+    for (uint32_t other = 1; other <= MESSAGES; other++) {
+        uint64_t done_ms = run->messages[other].delivered_ms;
+        bool is_ahead = other < position && (run->options.ordering == ORDERING_STRICT ||
+                                             (run->options.ordering == ORDERING_KEY && key != 0 &&
+                                              key == run->world.messages[other].key));
+        if (rate != 0 && done_ms < run->messages[position].delivered_ms)
+            done_ms += 60 * 1000 / rate;
+        else if (!is_ahead)
+            continue;
+        from_ms = done_ms > from_ms ? done_ms : from_ms;
+    }
+    return from_ms;
+}
+
+/* Returns the position of a message that has waited for too long, or 0. Each failed worker is excused
+ * one backoff, with its jitter. */
+static uint32_t find_late(const struct run *run)
+{
+    uint32_t failed = run->worker_count - 1;
+    uint32_t seconds = run->options.timeout_seconds > run->wait_seconds
+                           ? run->options.timeout_seconds
+                           : run->wait_seconds;
+    for (uint32_t position = 1; position <= MESSAGES; position++) {
+        uint64_t due_ms = free_ms(run, position) + (uint64_t)failed * (seconds * 1000 + SLACK_MS);
+        for (uint32_t i = 0; i < run->messages[position].timeouts && i < failed; i++)
+            due_ms += (uint64_t)run->options.retry_seconds * 1100 << i;
+        if (run->messages[position].delivered_ms == 0 ||
+            run->messages[position].delivered_ms > due_ms)
+            return position;
+    }
+    return 0;
+}
+
+static bool law_holds(uint64_t seed, enum rule_off off)
+{
+    struct run *run = run_new(seed);
+    run->off = off;
+    generate(run);
+    deliver_all(run, ONE_OF(run, 1, 1, 4, 20));
+    uint32_t late = find_late(run);
+    if (late != 0 && off == ALL_RULES)
+        print_error("seed %lu: message %u has waited %ld ms, with %u time-outs of %u s; order %d, "
+                    "rate %u, faults %d %d %d %d\n",
+                    (unsigned long)seed, late,
+                    (long)(run->messages[late].delivered_ms - free_ms(run, late)),
+                    run->messages[late].timeouts, run->options.timeout_seconds,
+                    run->options.ordering, run->options.rate_limit_per_minute,
+                    run->workers[0].fault, run->workers[1].fault, run->workers[2].fault,
+                    run->workers[3].fault);
+    run_free(run);
+    return late == 0;
+}
+
+static void test_messages_move_while_one_healthy_worker_polls(void **state)
+{
+    const char *given = getenv("POSTOFFICE_PULL_SEEDS");
+    uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : DEFAULT_SEEDS;
+    uint32_t red = !law_holds(2327, ALL_RULES); /* Three services hang, and meet one message. */
+    (void)state;
+    for (uint64_t seed = 1; seed <= seeds; seed++)
+        red += !law_holds(seed, ALL_RULES);
+    assert_int_equal(red, 0);
+}
+
+static void test_the_law_breaks_without_suspects_and_with_the_whole_allowance(void **state)
+{
+    (void)state;
+    for (enum rule_off off = WORKERS_UNKNOWN; off <= READING_UNSAID; off++)
+        for (uint64_t seed = 1; law_holds(seed, off); seed++)
+            assert_true(seed < DEFAULT_SEEDS);
+}
+
+static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void **state)
+{
+    (void)state;
+    for (uint64_t fetcher = 0; fetcher < 2; fetcher++) {
+        struct run *run = run_new(1);
+        run->answer_bytes = LARGE_BYTES;
+        run->reading_ms = LARGE_BYTES / 8; /* At 64 kbit/s. */
+        run->workers[run->worker_count++] =
+            (struct worker){.fetcher = fetcher, .max = HELD_MAX, .ticket = WORKERS_MAX};
+        deliver_all(run, MESSAGES);
+        assert_int_equal(run->delivered, MESSAGES);
+        for (uint32_t position = 1; position <= MESSAGES; position++)
+            assert_int_equal(run->messages[position].timeouts, 0);
+        run_free(run);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_messages_move_while_one_healthy_worker_polls),
+        cmocka_unit_test(test_the_law_breaks_without_suspects_and_with_the_whole_allowance),
+        cmocka_unit_test(test_large_answers_arrive_over_a_thin_line_without_a_time_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
