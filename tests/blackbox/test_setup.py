@@ -252,3 +252,13 @@ def test_a_build_prints_one_line_and_all_of_them_if_it_fails(build):
     done = build("int main(void) { return 0; }")
     assert done.stdout.replace(" 50%", "") == "run: building build/postoffice: 100%\n"
     assert done.stderr == "run: --node-id cannot be the same on several nodes.\n"
+
+
+def test_a_folder_with_link_time_optimization_is_built_without(build, tmp_path):
+    """0.5.0 has left such folders."""
+    cache = tmp_path / "build/CMakeCache.txt"
+    cache.parent.mkdir()
+    cache.write_text("POSTOFFICE_LTO:BOOL=ON\n")
+    build("int main(void) { return 0; }")
+    (line,) = (each for each in cache.read_text().splitlines() if "POSTOFFICE_LTO" in each)
+    assert line.endswith("=OFF")
