@@ -119,6 +119,7 @@ struct store {
     /* No later entry has created, changed or deleted a topic. */
     _Atomic uint64_t topics_index;
     uint64_t pending_bytes;
+    uint64_t urgent_index; /* store_has_urgent_change() */
     /* Set by the first error. Memory and transaction may then contain a part of an entry and must
      * never be committed. */
     bool failed;

@@ -174,6 +174,26 @@ static void result_keep(struct command_result *result, struct arena *arena)
         result->ambiguous = memcpy(arena_take(arena, size), result->ambiguous, size);
 }
 
+static bool may_commit_late(uint8_t type)
+{
+    switch (type) {
+    case COMMAND_MESSAGES:
+    case COMMAND_RELEASE:
+    case COMMAND_EXPIRE:
+    case COMMAND_RECOVERY_FORGET:
+    case COMMAND_GRANT:
+    case COMMAND_UNPARK:
+    case COMMAND_INTENT:
+    case COMMAND_WITHDRAW:
+    case COMMAND_OUTCOMES:
+    case COMMAND_CIRCUIT:
+    case COMMAND_REPLAY_STEP:
+        return true;
+    default:
+        return false;
+    }
+}
+
 static int apply_entry(struct store *store, struct slice entry, struct arena *arena,
                        struct command_result *results, struct error *error)
 {
@@ -184,6 +204,8 @@ static int apply_entry(struct store *store, struct slice entry, struct arena *ar
         results[i].time_ms = store->global.clock_ms;
         if (rc == 0)
             rc = apply_command(store, &command, &results[i], error);
+        if (!may_commit_late(command.type))
+            store->urgent_index = store->entry_index;
         result_keep(&results[i], arena);
         arena_close(&store->arena);
         if (rc != 0)
@@ -395,6 +417,11 @@ uint64_t store_pending_bytes(const struct store *store)
 uint64_t store_pending_topics(const struct store *store)
 {
     return store->tally.topics_count;
+}
+
+bool store_has_urgent_change(const struct store *store)
+{
+    return store->urgent_index > store_durable_index(store);
 }
 
 struct state_hash store_state_hash(const struct store *store)

@@ -109,6 +109,10 @@ uint64_t store_durable_index(const struct store *store);   /* Any thread. */
 uint64_t store_pending_bytes(const struct store *store);
 /* Returns about how many topics those entries have added messages to. */
 uint64_t store_pending_topics(const struct store *store);
+/* Returns whether anything but messages and their deliveries has changed, and is not durable yet. A
+ * member that is killed serves its last commit until it hears from a leader, and must not forget
+ * meanwhile that a token was revoked, or a message erased. */
+bool store_has_urgent_change(const struct store *store);
 /* Returns whether the removal of outdated settlements has work for a whole commit. */
 bool store_sweep_lags(const struct store *store);
 

@@ -190,7 +190,7 @@ static uint64_t commit_due_ms(const struct writer *writer)
     if (writer->statistics.disk_free_bytes < BOUND_DISK_ROOM_BYTES)
         return writer->uncommitted_ms + BOUND_ROUND_MS;
     if (bytes >= BOUND_COMMIT_BYTES || writer->work_us >= BOUND_COMMIT_WORK_US ||
-        store_sweep_lags(writer->store))
+        store_sweep_lags(writer->store) || store_has_urgent_change(writer->store))
         return MIN(due, round_due_ms(writer));
     return due;
 }

@@ -4,9 +4,10 @@
  *                              |
  *                        commit with sync on another thread
  *
- * A commit writes a dozen pages however little has changed. So it comes when a reader waits, when
- * much has gathered, or else after BOUND_COMMIT_MS. What has gathered is judged at the end of a
- * *round*, BOUND_ROUND_MS after a change, which also updates the statistics.
+ * A commit writes a dozen pages however little has changed. So messages and their deliveries wait
+ * for it until a reader needs them, until much has gathered, or for BOUND_COMMIT_MS. All other
+ * changes are committed at the end of their *round*, BOUND_ROUND_MS after a change. What has
+ * gathered is also judged then, and the statistics are updated.
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for

@@ -2,6 +2,9 @@
 
 import time
 
+import pytest
+
+from node import wait_until
 from test_feature_level import wait_level
 from test_idempotency import assert_replays, body_of, send
 from test_rules import metric
@@ -31,6 +34,45 @@ def test_a_local_read_does_not_wait_for_the_planned_commit(cluster):
         time.sleep(0.15)
         found += follower.get(f"/api/messages/{identity}?consistency=local").status == 200
     assert found >= 4  # While the disk stalls, such a read takes what there is.
+
+
+def local_status(node, path, headers=None):
+    try:
+        return node.get(f"{path}?consistency=local", headers=headers).status
+    except OSError:
+        return None
+
+
+@pytest.mark.parametrize(
+    "path, status",
+    [
+        ("tokens/gone", 401),
+        pytest.param("messages/1", 404, marks=pytest.mark.nightly),
+        pytest.param("topics/orders?force=true", 404, marks=pytest.mark.nightly),
+    ],
+)
+def test_a_killed_member_without_a_majority_remembers_a_deletion(cluster, path, status):
+    def token(name, headers=None):
+        made = leader.post("/api/tokens", {"name": name, "role": "admin"}, headers)
+        return {"authorization": f"Bearer {made.json()['data']['token']}"}
+
+    leader, follower = cluster.wait_leader(), cluster.followers()[0]
+    wait_level(leader)
+    leader.topic()
+    leader.publish("private")
+    admin = token("admin")
+    gone = token("gone", admin)
+    wait_until(lambda: local_status(follower, "/api/messages/1", gone) == 200, "the token reads")
+    wait_until(
+        lambda: b'"gone"' in follower.get("/api/tokens?consistency=local", headers=admin).body,
+        "the token is committed",
+    )
+    assert leader.delete(f"/api/{path}", headers=admin).status in (200, 204)
+    time.sleep(3)  # Less than messages wait. Any read of the follower's store would commit it.
+    for node in (follower, *cluster.others(follower)):
+        node.kill()
+    follower.start(wait=False)
+    assert wait_until(lambda: local_status(follower, "/api/messages/1", gone), "it is up") == status
 
 
 def test_many_keys_are_known_after_a_kill(node):
