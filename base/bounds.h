@@ -91,6 +91,8 @@ enum {
     BOUND_COMMIT_BYTES = 4 * 1024 * 1024,
     BOUND_COMMIT_WORK_US = 40 * 1000,
     BOUND_COMMIT_BYTES_MAX = 16 * 1024 * 1024, /* At once. */
+    /* Kept allocated behind the end of the store's file, for the pages of such a commit. */
+    BOUND_COMMIT_RESERVE_BYTES = 2 * BOUND_COMMIT_BYTES_MAX,
     BOUND_ROUND_MS = 50,
     /* A commit writes a page or more for each topic that got messages, however few. So a round lasts
      * this long for each of them, if that is longer, but no longer than the second limit. */

@@ -186,9 +186,6 @@ static uint64_t commit_due_ms(const struct writer *writer)
         return 0;
     if (!STAILQ_EMPTY(&writer->waiting) || atomic_load(&writer->refresh_wanted))
         return writer->committed_ms + BOUND_EARLY_COMMIT_MS;
-    /* Another program may be filling the disk. */
-    if (writer->statistics.disk_free_bytes < BOUND_DISK_ROOM_BYTES)
-        return writer->uncommitted_ms + BOUND_ROUND_MS;
     if (bytes >= BOUND_COMMIT_BYTES || writer->work_us >= BOUND_COMMIT_WORK_US ||
         store_sweep_lags(writer->store) || store_has_urgent_change(writer->store))
         return MIN(due, round_due_ms(writer));

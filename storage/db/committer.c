@@ -64,6 +64,7 @@ static void *committer_main(void *argument)
     prctl(PR_SET_NAME, "store-committer");
     while (await(committer, COMMITTER_IDLE, COMMITTER_DONE) == COMMITTER_BUSY) {
         commit(committer);
+        environment_reserve(committer->environment);
         begin(committer);
         change(committer, COMMITTER_DONE);
         committer->done(committer->context);

@@ -13,6 +13,7 @@
  *   - A killed process still has reader slots. They are freed. */
 #include "storage/db/environment.h"
 
+#include "base/bounds.h"
 #include "base/memory.h"
 #include "base/page_cache.h"
 #include "storage/db/pages.h"
@@ -39,11 +40,13 @@ enum {
     /* How much of the file's end stays in the page cache, and how much is dropped at a time. */
     CACHED_BYTES = 128 * 1024 * 1024,
     DROP_BYTES = 8 * 1024 * 1024,
+    RESERVE_STEP_BYTES = 4 * 1024 * 1024, /* The reserve is filled up when it lacks so much. */
 };
 
 struct environment {
     MDB_env *env;
-    uint64_t dropped_bytes; /* The file's start, dropped from the cache. */
+    uint64_t dropped_bytes;  /* The file's start, dropped from the cache. */
+    uint64_t reserved_bytes; /* The file is allocated up to here. */
     MDB_dbi databases[DATABASE_NUMBERS];
     int first; /* The range of its databases. */
     int end;
@@ -360,6 +363,28 @@ void environment_drop_cache(struct environment *environment)
                         POSIX_FADV_DONTNEED);
 }
 
+static bool has_less_free(MDB_env *env, uint64_t bytes)
+{
+    mdb_filehandle_t fd;
+    struct statvfs disk;
+    return mdb_env_get_fd(env, &fd) == 0 && fstatvfs(fd, &disk) == 0 &&
+           disk.f_bavail * disk.f_frsize < bytes;
+}
+
+void environment_reserve(struct environment *environment)
+{
+    mdb_filehandle_t fd;
+    struct stat file;
+    if (mdb_env_get_fd(environment->env, &fd) != 0 || fstat(fd, &file) != 0)
+        return;
+    uint64_t end = (uint64_t)file.st_size + BOUND_COMMIT_RESERVE_BYTES;
+    /* An allocation that fails keeps what it has got, which would be the disk's last bytes. */
+    if (end >= environment->reserved_bytes + RESERVE_STEP_BYTES &&
+        !has_less_free(environment->env, UINT64_C(2) * BOUND_COMMIT_RESERVE_BYTES) &&
+        fallocate(fd, FALLOC_FL_KEEP_SIZE, file.st_size, BOUND_COMMIT_RESERVE_BYTES) == 0)
+        environment->reserved_bytes = end;
+}
+
 /* ---- Transactions ---- */
 
 int transaction_begin(struct environment *environment, bool write, struct transaction *transaction,
@@ -375,21 +400,13 @@ int transaction_begin(struct environment *environment, bool write, struct transa
     return environment_error(error, rc, "begin transaction");
 }
 
-/* LMDB reports every short write as EIO, so this looks at the free space. */
-static bool disk_full(MDB_env *env)
-{
-    mdb_filehandle_t fd;
-    struct statvfs disk;
-    return mdb_env_get_fd(env, &fd) == 0 && fstatvfs(fd, &disk) == 0 &&
-           disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES;
-}
-
 int transaction_commit(struct transaction *transaction, struct error *error)
 {
     MDB_env *env = mdb_txn_env(transaction->txn);
     int rc = mdb_txn_commit(transaction->txn);
     transaction->txn = NULL;
-    if (rc == EIO && disk_full(env))
+    /* LMDB reports every short write as EIO. */
+    if (rc == EIO && has_less_free(env, FULL_BELOW_BYTES))
         rc = ENOSPC;
     return rc == 0 ? 0 : environment_error(error, rc, "commit");
 }

@@ -45,6 +45,11 @@ int environment_space(struct environment *environment, struct store_space *ret_s
  * writing to it. */
 void environment_drop_cache(struct environment *environment);
 
+/* Keeps the room of a commit allocated behind the file's end, so that the commit succeeds also if
+ * another program has filled the disk. Does nothing if the disk is nearly full, or the file system
+ * cannot do that. Call it before a write transaction. */
+void environment_reserve(struct environment *environment);
+
 struct damage *environment_damage(struct environment *environment);
 
 /* Translates a code of LMDB into an error with this message. */

@@ -152,6 +152,34 @@ def test_room_inside_the_store_is_room(small_disk, new_node, receiver):
     )
 
 
+def leave_free(disk, free_bytes):
+    """Resizes it, which takes no time, as fallocate does on a real disk."""
+    now = os.statvfs(disk)
+    size = (now.f_blocks - now.f_bfree) * now.f_frsize + free_bytes
+    remount = ["mount", "-o", f"remount,size={size}", disk]
+    if subprocess.run(remount, capture_output=True, check=False).returncode != 0:
+        leave_free(disk, free_bytes)  # The node has written meanwhile.
+
+
+def test_a_disk_that_is_filled_before_the_commit_ends_no_node(small_disk, new_node, receiver):
+    node = new_node("--min-free-bytes=0", directory=small_disk / "data")
+    node.topic()
+    node.publisher(receiver.url, active=False)
+    taken = []
+    for size in (10, 900_000, 900_000):
+        wait_until(lambda: node.get("/readyz/write").status == 200, "there is room")
+        taken += node.publish_many(["x" * size] * 3)
+        leave_free(small_disk, 0)
+        assert len(node.message(taken[-1])["payload"]) == size
+        leave_free(small_disk, 300 * MIB)
+        time.sleep(0.6)  # The node measures the free space four times a second.
+    leave_free(small_disk, 0)
+    node.kill()
+    assert node.start().post("/api/publishers/1/resume").status == 200
+    receiver.wait_messages(taken)
+    node.wait_backlog(1)
+
+
 def test_disk_that_others_fill_never_breaks_a_promise(small_disk, new_node, receiver):
     """Another program takes the reserve as well, so the disk itself says no: a
     clear refusal or a clear end, and after room is made every promise is
