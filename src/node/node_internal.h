@@ -66,10 +66,13 @@ struct node {
     char damage[256]; /* What is wrong with the state; empty: nothing. */
     enum { REPAIR_UNTRIED, REPAIR_DONE, REPAIR_IMPOSSIBLE } repair; /* By this process. */
     uint64_t lost_records; /* That repair has deleted them. */
-    uint64_t gave_way_ms;  /* Because of that, as the leader; 0: never. */
-    uint64_t unapplied;    /* This entry has met damage: apply stops before it. 0: none. */
-    bool lacks_space;      /* For a copy of the state, so that it stays in spite of that. */
-    bool disputed;         /* The state is another one than that of other members. */
+    /* Pages are damaged, and the repair lacks space. LMDB may crash on them, so nothing reads the
+     * whole store. */
+    bool has_bad_pages;
+    uint64_t gave_way_ms; /* Because of damage, as the leader; 0: never. */
+    uint64_t unapplied;   /* This entry has met damage: apply stops before it. 0: none. */
+    bool lacks_space;     /* For a copy of the state, so that it stays in spite of that. */
+    bool disputed;        /* The state is another one than that of other members. */
     struct cluster *cluster;
     struct catalog *catalog;
     struct token_book *tokens;

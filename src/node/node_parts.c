@@ -237,7 +237,9 @@ static void open_index(struct node *node)
 {
     struct error error = {0};
     const struct settings *settings = node->settings;
-    int rc = index_open(node->dir.index, settings->max_store_bytes, &node->index, &error);
+    int rc = node->has_bad_pages
+                 ? error_set(&error, ERR_CORRUPT, "the store waits for its repair")
+                 : index_open(node->dir.index, settings->max_store_bytes, &node->index, &error);
     if (rc == 0)
         node->indexer =
             indexer_start(node->index, node->store, node->dir.index, settings->min_free_bytes);
@@ -402,7 +404,8 @@ static void make_background_parts(struct node *node, struct watermarks watermark
                                           .unapplied = node->unapplied,
                                           .handed_index = &node->handed_index};
     node->backups = backups_new(&backups);
-    node->scrubber = scrubber_start(node->store, node->lost_records);
+    if (!node->has_bad_pages)
+        node->scrubber = scrubber_start(node->store, node->lost_records);
     const struct snapshot_sender_parts snapshot_sender = {.loop = &node->loop,
                                                           .store = node->store,
                                                           .writer = node->writer,

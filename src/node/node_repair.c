@@ -29,7 +29,7 @@ static bool is_only_member(const struct node *node)
 void node_repair(struct node *node)
 {
     struct address_file found;
-    struct repair_report report;
+    struct repair_report report = {0};
     struct error error = {0};
     if (node->lost || !(address_file_read(&node->dir, ADDRESS_FILE_DAMAGE, &found) ||
                         address_file_read(&node->dir, ADDRESS_FILE_UNAPPLIED, &found)))
@@ -38,8 +38,8 @@ void node_repair(struct node *node)
     if (!is_only_member(node))
         return;
     LOG_WARN("store", "the store is being repaired", FIELD_TEXT("reason", found.reason));
-    index_distrust_directory(node->dir.index);
     if (offline_store_repair(&node->dir, &report, &error) != 0) {
+        node->has_bad_pages = error.code == ERR_NO_SPACE && report.page_faults > 0;
         LOG_ERROR(
             "store",
             error.code == ERR_CORRUPT ? "the store cannot be repaired: restore a backup"
@@ -49,6 +49,7 @@ void node_repair(struct node *node)
             FIELD_TEXT("error", error.text));
         return;
     }
+    index_distrust_directory(node->dir.index);
     LOG_WARN("store", "the store was repaired: check the disk",
              FIELD_U64("corrected", report.corrected), FIELD_U64("deleted", report.deleted));
     node->repair = REPAIR_DONE;
@@ -70,7 +71,9 @@ int node_check_pages(struct node *node, struct error *error)
         LOG_WARN("store", "the last process has crashed; checking all pages of the store");
         index_distrust_directory(node->dir.index);
     }
-    int rc = pages_check(node->dir.store, NULL, crashed ? PAGES_ALL : QUICK_PAGES, error);
+    /* The list of free pages must be sound in any case, or writes would destroy other records. */
+    uint64_t pages = node->has_bad_pages ? 0 : crashed ? PAGES_ALL : QUICK_PAGES;
+    int rc = pages_check(node->dir.store, NULL, pages, error);
     if (rc == 0 && crashed)
         (void)unlink(note);
     crash_log_set_note(note);

@@ -118,6 +118,8 @@ struct scrubber *scrubber_start(struct store *store, uint64_t errors)
 
 struct scrub_figures scrubber_figures(const struct scrubber *scrubber)
 {
+    if (scrubber == NULL)
+        return (struct scrub_figures){.errors = 1};
     uint64_t errors = atomic_load(&scrubber->errors);
     return (struct scrub_figures){.bytes = atomic_load(&scrubber->bytes),
                                   .errors =

@@ -19,6 +19,7 @@ struct scrub_figures {
         errors; /* Bad records found since the start; at least 1 if another read has met damage. */
     uint64_t completed_ms; /* Wall clock: the end of the last pass; 0: none. */
 };
+/* NULL stands for a store that is too damaged to be scrubbed, and has one error. */
 struct scrub_figures scrubber_figures(const struct scrubber *scrubber);
 
 /* Waits for the thread. The store may be closed from then on. NULL is fine. */

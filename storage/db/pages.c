@@ -17,6 +17,7 @@
 #include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -201,7 +202,8 @@ static int node_search(const struct page_header *page, size_t page_bytes, struct
 struct walk {
     struct page_map map;
     uint64_t pages;
-    uint8_t *used; /* A bit for each page. */
+    uint64_t database_pages; /* As the list of databases counts them. */
+    uint8_t *used;           /* A bit for each page. */
     const char *only;
     uint64_t pages_max;
     const struct pages_visitor *visitor; /* NULL: the first fault ends the walk. */
@@ -285,6 +287,7 @@ static int walk_database(struct tree_walk *at, uint64_t number, const struct nod
     memcpy(&tree, node->data, sizeof tree);
     if (tree.flags != 0)
         return fault(at, number, true);
+    walk->database_pages += tree.page_counts[0] + tree.page_counts[1] + tree.page_counts[2];
     if (walk->only != NULL && strcmp(name, walk->only) != 0)
         return 0;
     struct tree_walk inner = {walk, TREE_DATABASE, name, walk->pages_max, 0};
@@ -444,6 +447,14 @@ int pages_check(const char *directory, const char *only, uint64_t pages_max, str
     struct walk walk = {.only = only, .pages_max = pages_max, .error = error};
     int rc = walk_file(&walk, directory);
     return rc == 0 ? 0 : error_wrap(error, rc, "store in %s", directory);
+}
+
+int pages_used_bytes(const char *directory, uint64_t *ret_bytes, struct error *error)
+{
+    struct walk walk = {.only = "", .error = error};
+    int rc = walk_file(&walk, directory);
+    *ret_bytes = MIN(walk.database_pages, walk.pages) * walk.map.page_bytes;
+    return rc;
 }
 
 int pages_salvage(const char *directory, const struct pages_visitor *visitor, uint64_t *ret_faults,

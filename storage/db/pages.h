@@ -36,6 +36,9 @@ bool page_map_can_free(const struct page_map *map, struct slice value);
  * file that LMDB has yet to create is sound. Errors: ERR_CORRUPT, ERR_IO. */
 int pages_check(const char *directory, const char *only, uint64_t pages_max, struct error *error);
 
+/* Finds how much of the file the databases take, without reading them. Errors: as above. */
+int pages_used_bytes(const char *directory, uint64_t *ret_bytes, struct error *error);
+
 struct pages_visitor {
     /* Announces the database of the next records, and how many it should have. */
     int (*database)(void *context, const char *name, uint64_t records);

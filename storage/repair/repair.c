@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* ---- For the steps ---- */
@@ -142,6 +143,21 @@ static void remove_copy(int directory)
     (void)unlinkat(directory, COPY, AT_REMOVEDIR);
 }
 
+/* A copy that does not fit would fill the disk for all who share it. */
+static int check_space(const char *path, struct error *error)
+{
+    struct statvfs disk;
+    uint64_t needed;
+    int rc = pages_used_bytes(path, &needed, error);
+    if (rc != 0 || statvfs(path, &disk) != 0)
+        return rc;
+    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
+    return needed <= available
+               ? 0
+               : error_set(error, ERR_NO_SPACE, "the disk lacks about %" PRIu64 " MiB for the copy",
+                           ((needed - available) >> 20) + 1);
+}
+
 static int replace_store(struct repair *repair, const char *path,
                          const struct store_options *options)
 {
@@ -151,7 +167,9 @@ static int replace_store(struct repair *repair, const char *path,
     if (directory < 0)
         return error_system(repair->error, errno, "open the directory");
     remove_copy(directory);
-    int rc = repair_copy(repair, path, copy, options->map_bytes);
+    int rc = check_space(path, repair->error);
+    if (rc == 0)
+        rc = repair_copy(repair, path, copy, options->map_bytes);
     if (rc == 0)
         rc = machine_open(copy, options, &repair->store, repair->error);
     if (rc == 0)
@@ -172,8 +190,9 @@ static bool correct_in_place(struct repair *repair, const char *path,
     struct error *copy_error = repair->error;
     struct error ignored = {0};
     *repair = (struct repair){.error = &ignored, .losses = repair->losses};
-    bool done = pages_check(path, NULL, PAGES_ALL, &ignored) == 0 &&
-                machine_open(path, options, &repair->store, &ignored) == 0 &&
+    int rc = pages_check(path, NULL, PAGES_ALL, &ignored);
+    repair->page_faults = rc == ERR_CORRUPT;
+    bool done = rc == 0 && machine_open(path, options, &repair->store, &ignored) == 0 &&
                 repair_correct(repair, path) == 0 && run_steps(repair) == 0;
     store_close(repair->store);
     repair->error = copy_error;
@@ -188,10 +207,10 @@ int store_repair(const char *directory, const struct store_options *options,
     int rc = replace_store(&repair, directory, options);
     if (rc == ERR_NO_SPACE && correct_in_place(&repair, directory, options))
         rc = 0;
-    if (rc != 0)
-        return error_set(error, rc, "repair the store in %s: %s", directory, failure.text);
     *ret_report =
         (struct repair_report){.corrected = repair.corrected, .page_faults = repair.page_faults};
+    if (rc != 0)
+        return error_set(error, rc, "repair the store in %s: %s", directory, failure.text);
     for (int i = 0; i < DATABASE_COUNT; i++) {
         ret_report->deleted += repair.deleted[i];
         if (repair.deleted[i] > 0)

@@ -30,7 +30,7 @@ static inline bool repair_found_damage(const struct repair_report *report)
 }
 
 /* Logs what is lost, and adds it to `losses` as lines of text. Errors: those of store_open();
- * nothing was changed then. */
+ * nothing was changed then. After ERR_NO_SPACE, `page_faults` is not 0 if a page is damaged. */
 int store_repair(const char *directory, const struct store_options *options,
                  struct repair_report *ret_report, struct encoder *losses, struct error *error);
 

@@ -4,13 +4,17 @@ unmounted."""
 
 import contextlib
 import os
+import random
+import re
 
 import pytest
 
 from load import Writers
 from node import wait_until
-from store_file import damage
+from store_file import PAGE, damage, records
+from test_bad_blocks import data_file, overwrite
 from test_repair import expect_sound, start_damaged
+from test_rules import metric
 from volume import MIB, ThinVolume, Volume
 
 pytestmark = pytest.mark.on_disk
@@ -116,6 +120,12 @@ def ext4(tmp_path):
         volume.close()
 
 
+def leave_six_mib(ext4):
+    free = os.statvfs(ext4.path)
+    with open(ext4.path / "ballast", "wb") as ballast:
+        os.posix_fallocate(ballast.fileno(), 0, free.f_bavail * free.f_frsize - 6 * MIB)
+
+
 def test_wrong_bits_are_corrected_where_no_copy_fits(ext4, new_node):
     node = new_node("--min-free-bytes=0", directory=ext4.path / "data")
     node.topic()
@@ -125,10 +135,33 @@ def test_wrong_bits_are_corrected_where_no_copy_fits(ext4, new_node):
     assert node.stop() == 0
     for database in ("topic", "msg"):
         damage(node, database, bits=1)
-    free = os.statvfs(ext4.path)
-    with open(ext4.path / "ballast", "wb") as ballast:
-        os.posix_fallocate(ballast.fileno(), 0, free.f_bavail * free.f_frsize - 6 * MIB)
+    leave_six_mib(ext4)
     start_damaged(node)
     assert node.message(1)["payload"] == "kept"
     (ext4.path / "ballast").unlink()
     expect_sound(node)
+
+
+@pytest.mark.parametrize("kind", ["zeros", pytest.param("garbage", marks=pytest.mark.nightly)])
+def test_a_bad_block_keeps_no_node_down_where_no_copy_fits(ext4, new_node, receiver, kind):
+    node = new_node("--min-free-bytes=0", directory=ext4.path / "data")
+    node.topic()
+    node.topic("old")
+    node.publisher(receiver.url, active=False)
+    waiting = node.publish_many(range(3))
+    node.publish_many(["x" * 500_000] * 24, "old")
+    for _ in range(30):
+        node.publish("x" * 900, "old")
+    wait_segments(node)
+    assert node.stop() == 0
+    key, _, _ = records(data_file(node).read_bytes(), "msg")[-15]
+    overwrite(node, random.Random(1), key - key % PAGE, PAGE, kind)
+    leave_six_mib(ext4)
+    assert node.start().post("/api/publishers/1/resume").status == 200
+    receiver.wait_messages(waiting)
+    assert metric(node, "postoffice_scrub_errors_total") == 1
+    assert node.stop() == 0
+    lacking = int(re.search(r"the disk lacks about (\d+) MiB", node.log())[1])
+    ballast = ext4.path / "ballast"
+    os.truncate(ballast, ballast.stat().st_size - (lacking + 2) * MIB)
+    start_damaged(node)
