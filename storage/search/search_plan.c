@@ -1,7 +1,7 @@
 /* Chooses the streams that a search reads. Together they hold every message that can match.
  *
  *     condition                streams
- *     a term of the index      its runs in each topic, and all messages after `upto`
+ *     a term of the index      its runs in each topic, and after `upto` those of the other conditions
  *     a state with an index    `exs` and the open positions of each publisher
  *     an error                 `exc` of each publisher
  *     scheduled                `sid` of each topic
@@ -60,18 +60,13 @@ int search_add(struct search *search, enum stream_kind kind, enum database datab
                        stream_from(search->query), error);
 }
 
-static int add_bodies(struct search *search, uint64_t floor, struct error *error)
-{
-    return search_add(search, STREAM_BODIES, DATABASE_MESSAGE, no_prefix, floor, UINT64_MAX, error);
-}
-
-static int add_scheduled(struct search *search, const struct search_scope *scope, uint64_t floor,
+static int add_scheduled(struct search *search, const struct search_scope *scope,
                          struct error *error)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < scope->count; i++)
         rc = search_add(search, STREAM_NUMBERS, DATABASE_SCHEDULED_ID, key_of_u32(scope->topics[i]),
-                        floor, UINT64_MAX, error);
+                        0, UINT64_MAX, error);
     return rc;
 }
 
@@ -246,7 +241,7 @@ static int plan_states(struct search *search, const struct search_scope *scope, 
     if (rc == 0 && (states == 0 || logged != 0))
         rc = add_logs(search, scope, logged, error);
     if (rc == 0 && (states == 0 || scheduled != 0))
-        rc = add_scheduled(search, scope, 0, error);
+        rc = add_scheduled(search, scope, error);
     return rc != 0 || (states != 0 && states == scheduled) ? rc : add_released(search, error);
 }
 
@@ -259,23 +254,8 @@ static int plan_rest(struct search *search, const struct search_scope *scope, st
         return rc == 0 ? add_released(search, error) : rc;
     }
     if (!has_index(query) && (scope->too_many || (all && !search_asks_deliveries(query))))
-        return add_bodies(search, 0, error);
+        return search_add(search, STREAM_BODIES, DATABASE_MESSAGE, no_prefix, 0, UINT64_MAX, error);
     return plan_states(search, scope, error);
-}
-
-/* Adds the messages that are not indexed yet, of one topic or of all. */
-static int add_tail(struct search *search, const struct search_scope *scope, struct error *error)
-{
-    uint64_t floor = search->index->upto + 1;
-    if (search->topic_id == 0)
-        return add_bodies(search, floor, error);
-    int rc = search_add(search, STREAM_LOG, DATABASE_LOG, key_of_u32(search->topic_id), floor,
-                        UINT64_MAX, error);
-    if (rc == 0)
-        rc = add_scheduled(search, scope, floor, error);
-    return rc == 0 ? search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix, floor,
-                                UINT64_MAX, error)
-                   : rc;
 }
 
 int search_plan(struct search *search, struct error *error)
@@ -291,5 +271,12 @@ int search_plan(struct search *search, struct error *error)
     if (!choice.found)
         return plan_rest(search, &scope, error);
     rc = search_add_choice(search, &scope, &choice, error);
-    return rc == 0 ? add_tail(search, &scope, error) : rc;
+    /* What is not indexed yet is searched as if there were no term. */
+    uint64_t first_id = search->first_id;
+    if (first_id <= search->index->upto)
+        search->first_id = search->index->upto + 1;
+    if (rc == 0)
+        rc = plan_rest(search, &scope, error);
+    search->first_id = first_id;
+    return rc;
 }

@@ -559,6 +559,29 @@ static void test_the_index_spares_looks(void **state)
     world_close(&world);
 }
 
+/* A cancellation asks for a key among the scheduled messages, also while the index is rebuilt. */
+static void test_a_term_adds_no_looks_at_what_is_not_indexed(void **state)
+{
+    struct world world;
+    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"), slice_text("none")};
+    (void)state;
+    world_open(&world, random_seed(5));
+    publish(&world);
+    fixture_commit(&world.fixture);
+    step(&world);
+    for (uint32_t i = 0; i < 40; i++)
+        publish(&world);
+    for (uint32_t topic_id = 0; topic_id <= 1; topic_id++)
+        for (uint32_t each = 0; each <= DELIVERY_SCHEDULED; each++) {
+            struct message_query query = {.topic_id = topic_id, .states = 1u << each};
+            uint32_t without = looks_of(&world, query);
+            query.terms = &term;
+            query.term_count = 1;
+            assert_in_range(looks_of(&world, query), 1, without);
+        }
+    world_close(&world);
+}
+
 /* The index keeps the topics from step to step, and must notice a change. */
 static void test_a_field_that_is_added_later_spares_looks(void **state)
 {
@@ -768,6 +791,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_index_never_changes_an_answer),
         cmocka_unit_test(test_the_index_spares_looks),
+        cmocka_unit_test(test_a_term_adds_no_looks_at_what_is_not_indexed),
         cmocka_unit_test(test_a_field_that_is_added_later_spares_looks),
         cmocka_unit_test(test_a_page_by_processed_time_ends_with_its_budget),
         cmocka_unit_test(test_a_page_fits_into_memory),
