@@ -133,7 +133,8 @@ struct pipeline {
     const struct restrictions *restrictions;
     enum {
         PIPELINE_RUNNING,
-        PIPELINE_GONE, /* The target answered 410: a pause is proposed. */
+        PIPELINE_GONE,    /* The target has answered 410. */
+        PIPELINE_PAUSING, /* A pause is proposed for that. */
         PIPELINE_PAUSED,
     } run;
     uint32_t requests_max; /* pipeline_limit() */

@@ -188,8 +188,10 @@ static void log_target(struct pipeline *pipeline, struct pipeline_effects *effec
                                      .throttled_until_ms = pipeline->throttle.until_ms};
         effects->circuit = &pipeline->memory.circuit;
     }
-    if (pipeline->run == PIPELINE_GONE)
+    if (pipeline->run == PIPELINE_GONE) {
         effects->pause_reason = GONE_REASON;
+        pipeline->run = PIPELINE_PAUSING;
+    }
 }
 
 /* ---- Messages to open ---- */

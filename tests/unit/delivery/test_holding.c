@@ -165,6 +165,37 @@ static void test_status_410_pauses_the_publisher(void **state)
     arena_close(&arena);
 }
 
+static void test_status_410_is_one_entry_of_the_history(void **state)
+{
+    struct world *world = *state;
+    const struct history_query query = {.type = HISTORY_PUBLISHER, .limit = 100};
+    struct history_page page;
+    struct arena arena = {0};
+    struct view *view;
+    uint32_t pauses = 0;
+    uint32_t publisher = world_publisher(world, TOPIC, 16, 100);
+    world_publish(world, TOPIC, 100);
+    world_settle(world);
+    world->receivers[publisher] = RECEIVER_GONE;
+    world_publish(world, TOPIC, 100);
+    /* Each answer makes the publisher step, also while its pause is not applied yet. */
+    for (int i = 0; i < 50; i++) {
+        do
+            world_run(world);
+        while (world_finish_one(world));
+        world_apply(world);
+        world->now_ms += 20;
+    }
+    assert_int_equal(store_commit(world->store, NULL), 0);
+    assert_int_equal(view_begin(world->store, &view, NULL), 0);
+    assert_int_equal(query_history(view, &query, &arena, &page, NULL), 0);
+    view_end(view);
+    for (uint32_t i = 0; i < page.count; i++)
+        pauses += page.entries[i].row.action == HISTORY_PAUSED;
+    arena_close(&arena);
+    assert_int_equal(pauses, 1);
+}
+
 /* ---- Rate, age, filter ---- */
 
 static void test_the_rate_is_kept(void **state)
@@ -478,6 +509,7 @@ int main(void)
         WORLD_TEST(test_retry_after_holds_the_publisher, 5),
         WORLD_TEST(test_resuming_ends_retry_after_and_backoffs, 30),
         WORLD_TEST(test_status_410_pauses_the_publisher, 6),
+        WORLD_TEST(test_status_410_is_one_entry_of_the_history, 6),
         WORLD_TEST(test_the_rate_is_kept, 7),
         WORLD_TEST(test_old_messages_expire, 8),
         WORLD_TEST(test_a_discarded_probe_can_be_retried, 35),
