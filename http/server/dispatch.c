@@ -160,11 +160,28 @@ static bool check_room(struct request *request, const struct route *route)
     return false;
 }
 
+static void refuse_for_now(struct request *request, const char *detail)
+{
+    request_fail_result(request,
+                        &(struct backend_result){.code = ERR_UNAVAILABLE, .detail = detail});
+}
+
+static bool tells_health(const struct route *route)
+{
+    return (route->traits & ROUTE_PROBE) && route->right == RIGHT_NONE;
+}
+
 void dispatch(struct request *request)
 {
     struct router_match match;
     turn_note_request();
-    switch (find_route(request, &match)) {
+    enum router_verdict verdict = find_route(request, &match);
+    if (request->server->options.is_starting &&
+        !(verdict == ROUTER_FOUND && tells_health(match.route))) {
+        refuse_for_now(request, "This node is checking or repairing its store.");
+        return;
+    }
+    switch (verdict) {
     case ROUTER_FOUND:
         /* Some clients escape characters that need no escape, above all "~". */
         if (!percent_decode(match.parameter, &request->arena, &request->parameter))

@@ -20,6 +20,8 @@ struct http_options {
     const char *const *listen; /* Each is HOST:PORT or [v6]:PORT. A name means all its addresses. */
     uint32_t listen_count;
     bool local; /* All of them are on loopback (origin.h). */
+    /* Only probes of health are served. The backend needs only status() and topic_find(). */
+    bool is_starting;
     /* Others reach the node at this URL, which may be NULL. It must live as long as the server. */
     const char *advertised;
     /* Web pages of these origins may read and publish (cors.h). They must live as long as the

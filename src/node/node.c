@@ -5,6 +5,7 @@
 #include "base/notify.h"
 #include "base/thread.h"
 #include "descriptors.h"
+#include "long_start.h"
 #include "map_fault.h"
 #include "node_internal.h"
 #include "target_policy.h"
@@ -187,6 +188,7 @@ static int start(struct node *node, struct error *error)
     store_watch_start(&node->watch, &node->loop, node->cluster, gateway_peers(node->gateway),
                       node->catalog, node->settings->election_timeout_ms);
     node_make_service(node);
+    long_start_end();
     return node_open_http(node, error);
 }
 
@@ -208,6 +210,7 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     if (rc != 0)
         return rc;
     rc = start(node, error);
+    long_start_end();
     *ret_again = rc != 0 && (node->again || node_give_up_state(node, error));
     if (rc != 0 && !*ret_again)
         node_undo_first_start(node);

@@ -172,7 +172,7 @@ void node_find_damage(struct node *node);
 
 /* Repairs the damage that an earlier process has found. Before the store is opened. */
 void node_repair(struct node *node);
-/* Checks pages of the store before it is opened: all after a crash, which a bad one may have caused. */
+/* Checks pages of the store before it is opened: all after a second crash. */
 int node_check_pages(struct node *node, struct error *error);
 /* The store cannot be opened. Returns whether the process has to restart for a repair. */
 bool node_repair_unopened(struct node *node, const struct error *reason);
@@ -204,6 +204,7 @@ void node_unwatch_files(struct node *node);
 
 /* Returns where other nodes reach this one. */
 const char *node_raft_address(const struct settings *settings);
+struct http_options node_http_options(const struct settings *settings);
 
 /* node_parts.c: called in this order. */
 int node_open_store(struct node *node, struct error *error);

@@ -173,10 +173,9 @@ static void on_second(uv_timer_t *timer)
     node_heal(node);
 }
 
-int node_open_http(struct node *node, struct error *error)
+struct http_options node_http_options(const struct settings *settings)
 {
-    const struct settings *settings = node->settings;
-    struct http_options options = {
+    return (struct http_options){
         .routes = http_routes,
         .listen = settings->listen.texts,
         .listen_count = settings->listen.count,
@@ -188,7 +187,7 @@ int node_open_http(struct node *node, struct error *error)
         .body_bytes_max = settings->max_body_bytes,
         .message_bytes_max = settings->max_message_bytes,
         .bulk_messages_max = settings->max_bulk_messages,
-        .connections_max = descriptors_share(node->settings->http_threads, BOUND_HTTP_CONNECTIONS),
+        .connections_max = descriptors_share(settings->http_threads, BOUND_HTTP_CONNECTIONS),
         .threads = settings->http_threads,
         .http2 = !settings->no_http2,
         .tls_certificate_file = settings->tls_certificate,
@@ -197,6 +196,12 @@ int node_open_http(struct node *node, struct error *error)
         /* Time for an election, and for another after a split vote. */
         .leader_wait_ms = 3 * settings->election_timeout_ms,
     };
+}
+
+int node_open_http(struct node *node, struct error *error)
+{
+    const struct settings *settings = node->settings;
+    const struct http_options options = node_http_options(settings);
     struct backend backend = service_backend(node->service);
     int rc = http_server_open(&node->loop, &options, &backend, &node->http, error);
     if (rc != 0)

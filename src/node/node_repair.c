@@ -1,6 +1,7 @@
 /* Repairs the store of a node that has no other member (storage/repair/repair.h). That needs the store for
  * itself, so the process that finds damage notes it in DIR/damage, and the next one repairs it. */
 #include "crash_log.h"
+#include "long_start.h"
 #include "node_internal.h"
 
 #include "base/logger.h"
@@ -9,6 +10,7 @@
 #include "storage/db/pages.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* Asks the log, because DIR/members leaves out learners, which may have this state, too. */
@@ -38,6 +40,7 @@ void node_repair(struct node *node)
     if (!is_only_member(node))
         return;
     LOG_WARN("store", "the store is being repaired", FIELD_TEXT("reason", found.reason));
+    long_start_begin(node_http_options(node->settings));
     if (offline_store_repair(&node->dir, &report, &error) != 0) {
         node->has_bad_pages = error.code == ERR_NO_SPACE && report.page_faults > 0;
         LOG_ERROR(
@@ -60,22 +63,46 @@ void node_repair(struct node *node)
         (void)address_file_take(&node->dir, ADDRESS_FILE_UNAPPLIED, &found);
 }
 
+/* A bad page crashes the process again, at the latest in the scrubber's next daily pass. A crash
+ * that does not come again is not worth reading the whole store. */
+static bool has_crashed_again(const char *note, const char *earlier_note)
+{
+    enum { AGAIN_SECONDS = 2 * 24 * 60 * 60 };
+    struct stat last;
+    struct stat earlier;
+    if (stat(note, &last) != 0)
+        return false;
+    if (stat(earlier_note, &earlier) == 0 && last.st_mtime - earlier.st_mtime < AGAIN_SECONDS)
+        return true;
+    LOG_WARN("node", "the last process has crashed");
+    (void)rename(note, earlier_note);
+    return false;
+}
+
 int node_check_pages(struct node *node, struct error *error)
 {
     /* Of each database. This covers the small ones, and the ends at which the large ones grow. */
     enum { QUICK_PAGES = 128 };
     static char note[PATH_MAX + 16];
+    char earlier_note[PATH_MAX + 16];
     snprintf(note, sizeof note, "%s/crashed", node->dir.root);
-    bool crashed = access(note, F_OK) == 0;
-    if (crashed) {
-        LOG_WARN("store", "the last process has crashed; checking all pages of the store");
+    snprintf(earlier_note, sizeof earlier_note, "%s/crashed-before", node->dir.root);
+    bool again = has_crashed_again(note, earlier_note);
+    uint64_t pages = QUICK_PAGES;
+    if (node->has_bad_pages) {
+        /* The list of free pages must still be sound, or writes would destroy other records. */
+        pages = 0;
+    } else if (again && node->repair != REPAIR_DONE) {
+        LOG_WARN("store", "the process has crashed twice; checking all pages of the store");
+        long_start_begin(node_http_options(node->settings));
         index_distrust_directory(node->dir.index);
+        pages = PAGES_ALL;
     }
-    /* The list of free pages must be sound in any case, or writes would destroy other records. */
-    uint64_t pages = node->has_bad_pages ? 0 : crashed ? PAGES_ALL : QUICK_PAGES;
     int rc = pages_check(node->dir.store, NULL, pages, error);
-    if (rc == 0 && crashed)
+    if (rc == 0 && again) {
+        (void)unlink(earlier_note);
         (void)unlink(note);
+    }
     crash_log_set_note(note);
     return rc;
 }

@@ -6,6 +6,8 @@
  *     overflow page   header | value, which goes on in the next pages */
 #include "storage/db/pages.h"
 
+#include "base/clock.h"
+#include "base/logger.h"
 #include "base/memory.h"
 #include "storage/db/schema.h"
 
@@ -26,6 +28,7 @@ static_assert(MDB_VERSION_MAJOR == 0 && sizeof(size_t) == 8, "the layout of LMDB
 enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8 };
 enum { NODE_OVERFLOW = 1, NODE_DATABASE = 2 };
 enum { META_PAGES = 2, PAGE_BYTES_MIN = 4096, PAGE_BYTES_MAX = 32768, DEPTH_MAX = 32 };
+enum { PROGRESS_FIRST_MS = 2000, PROGRESS_EVERY_MS = 10000 };
 #define META_MAGIC 0xBEEFC0DEu
 
 struct page_header {
@@ -204,6 +207,8 @@ struct walk {
     uint64_t pages;
     uint64_t database_pages; /* As the list of databases counts them. */
     uint8_t *used;           /* A bit for each page. */
+    uint64_t used_count;
+    uint64_t progress_due_ms;
     const char *only;
     uint64_t pages_max;
     const struct pages_visitor *visitor; /* NULL: the first fault ends the walk. */
@@ -260,6 +265,7 @@ static bool claim(struct walk *walk, uint64_t first, uint64_t count)
         if (walk->used[i / 8] & 1u << i % 8)
             return false;
         walk->used[i / 8] |= (uint8_t)(1u << i % 8);
+        walk->used_count++;
     }
     return true;
 }
@@ -343,6 +349,15 @@ static int walk_record(struct tree_walk *at, const struct page_header *page, int
     return rc;
 }
 
+static void log_progress(struct walk *walk)
+{
+    if (walk->pages_max != PAGES_ALL || clock_ms() < walk->progress_due_ms)
+        return;
+    walk->progress_due_ms = clock_ms() + PROGRESS_EVERY_MS;
+    LOG_INFO("store", "reading all pages of the store", FIELD_U64("done", walk->used_count),
+             FIELD_U64("pages", walk->pages));
+}
+
 /* A leaf has the height 1. */
 static int walk_page(struct tree_walk *at, uint64_t number, unsigned height)
 {
@@ -352,6 +367,7 @@ static int walk_page(struct tree_walk *at, uint64_t number, unsigned height)
     if (at->pages_left == 0)
         return 0;
     at->pages_left--;
+    log_progress(walk);
     if (!claim(walk, number, 1))
         return fault(at, number, true);
     struct page_header *page = memory_new(page_bytes);
@@ -416,6 +432,7 @@ static int walk_trees(struct walk *walk)
     if (rc != 0)
         return rc;
     walk->pages = meta.last_page + 1;
+    walk->progress_due_ms = clock_ms() + PROGRESS_FIRST_MS;
     walk->used = calloc(walk->pages / 8 + 1, 1);
     if (walk->used == NULL)
         return error_system(walk->error, ENOMEM, "check %" PRIu64 " pages", walk->pages);

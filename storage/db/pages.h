@@ -2,7 +2,7 @@
  *
  * LMDB has no checksums, and believes every page number and length in its file. A bad block can make
  * it crash, or free pages that other records use. So the pages are checked before LMDB gets them,
- * and a damaged file is read only here. Nothing here writes.
+ * and a damaged file is read only here. Nothing here writes. A long walk logs its progress.
  * Thread: any. A file that is checked or salvaged must not change meanwhile. */
 #ifndef POSTOFFICE_STORAGE_PAGES_H
 #define POSTOFFICE_STORAGE_PAGES_H

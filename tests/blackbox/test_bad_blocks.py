@@ -175,16 +175,21 @@ def test_a_member_loses_nothing(cluster, receiver, seed):
     cluster.wait_agreement()
 
 
+def crash(node):
+    node.process.send_signal(signal.SIGSEGV)
+    assert node.wait_exit() == -signal.SIGSEGV
+
+
 @CRASHES
-def test_all_pages_are_checked_after_a_crash(node):
+def test_all_pages_are_checked_after_a_second_crash(node):
     """Another start does not look as far as the oldest messages."""
     node.topic()
     last = [node.publish("x" * 1500)["id"] for _ in range(400)][-1]
     listed(node)
-    node.process.send_signal(signal.SIGSEGV)
-    assert node.wait_exit() == -signal.SIGSEGV
+    crash(node)
+    crash(node.start())
     key, _, _ = records(data_file(node).read_bytes(), "msg")[4]
     harmed = overwrite(node, random.Random(1), key - key % PAGE, PAGE, "garbage")
     assert set(listed(node.start())) == set(range(1, last + 1)) - harmed
     node.wait_log("database msg has a damaged page")
-    assert not (node.directory / "crashed").exists()
+    assert not list(node.directory.glob("crashed*"))
