@@ -45,6 +45,39 @@ bool diagnosis_is_replay(const struct publisher_view *view, enum cause cause)
     return cause == CAUSE_QUEUED && replays_well(view);
 }
 
+static bool may_be_of_message(const struct publisher_view *view, const struct attempt *error)
+{
+    return view->publisher.options.type != PUBLISHER_LINK && !attempt_had_no_connection(error);
+}
+
+static bool has_lately_delivered(const struct publisher_counts *counts, uint64_t now_ms)
+{
+    return counts->last_delivered_ms != 0 &&
+           now_ms < counts->last_delivered_ms + DIAGNOSIS_RECENT_MS;
+}
+
+/* Returns whether a message has arrived while the oldest one was waiting. */
+static bool has_passed_oldest(const struct publisher_counts *counts)
+{
+    return counts->backlog > 0 && counts->last_delivered_ms > counts->oldest_undelivered_ms;
+}
+
+/* The last response alone would change the cause with each request. A failed retry is no news. */
+static bool others_arrive(const struct publisher_view *view, uint64_t now_ms)
+{
+    const struct publisher_counts *counts = &view->counts;
+    return may_be_of_message(view, &counts->last_error) &&
+           (has_lately_delivered(counts, now_ms) ||
+            (counts->last_error.number > 1 && has_passed_oldest(counts)));
+}
+
+/* Where many messages fail, the circuit is open for moments between successes. */
+static bool circuit_flaps(const struct publisher_view *view, uint64_t now_ms)
+{
+    return may_be_of_message(view, &view->circuit.error) && has_passed_oldest(&view->counts) &&
+           now_ms < view->counts.last_delivered_ms + 3 * (uint64_t)DIAGNOSIS_LATE_MS;
+}
+
 static bool link_is_refused(const struct attempt *error)
 {
     return error->status == 413 || error->status == 422;
@@ -58,7 +91,10 @@ static enum cause cause_of_order(const struct publisher_view *view)
                        (options->ordering == ORDERING_STRICT && counts->backlog > counts->retrying);
     if (others_wait && counts->ordered_stuck > 0 && options->on_poison == POISON_BLOCK)
         return CAUSE_UNDECIDED;
-    return others_wait && counts->ordered_waits > 0 ? CAUSE_BLOCKED : CAUSE_NONE;
+    /* The message that blocks is no less in the way while its retry is in flight. */
+    bool is_retried = options->ordering == ORDERING_STRICT && counts->backlog > counts->open &&
+                      counts->open > 0 && last_attempt_failed(counts);
+    return others_wait && (counts->ordered_waits > 0 || is_retried) ? CAUSE_BLOCKED : CAUSE_NONE;
 }
 
 /* Only the leader knows what keeps late messages from going faster. */
@@ -101,10 +137,10 @@ static enum cause cause_of_backlog(const struct publisher_view *view,
         return CAUSE_FAILING;
     if (order != CAUSE_NONE)
         return order;
-    if (last_attempt_failed(counts) && !rejects)
+    if (last_attempt_failed(counts) && !rejects && !others_arrive(view, now_ms))
         return CAUSE_FAILING;
     if (last_attempt_failed(counts) && counts->backlog <= counts->retrying + counts->open)
-        return CAUSE_REJECTED;
+        return rejects ? CAUSE_REJECTED : CAUSE_RETRYING;
     enum cause late = is_late ? bottleneck(view, activity) : CAUSE_NONE;
     if (counts->retrying == 0 ||
         (late == CAUSE_SLOW && counts->backlog > counts->retrying + activity->in_flight))
@@ -123,6 +159,8 @@ static enum cause cause_of(const struct publisher_view *view,
     case PUBLISHER_PAUSED:
         return CAUSE_PAUSED;
     case PUBLISHER_CIRCUIT_OPEN:
+        if (circuit_flaps(view, now_ms))
+            break;
         return CAUSE_CIRCUIT_OPEN;
     case PUBLISHER_THROTTLED:
         if (view->throttled_until_ms > now_ms)
@@ -250,6 +288,38 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
     }
 }
 
+static bool may_list_as_dead(const struct publisher_view *view, const struct attempt *error)
+{
+    /* Listing a status that an outage or wrong credentials cause would give up good messages. */
+    return view->publisher.options.type == PUBLISHER_HTTP &&
+           (error->status == 404 || error->status == 409 || attempt_means(error, MEANS_REJECTED));
+}
+
+/* The oldest message is one that blocks, unless a user sends others again, outside the order. */
+static bool name_blocking_message(struct diagnosis *diagnosis, const struct publisher_view *view)
+{
+    const struct publisher_counts *counts = &view->counts;
+    if (counts->oldest_undelivered_id == 0 || counts->retrying > counts->ordered_waits ||
+        view->publisher.options.ordering != ORDERING_STRICT)
+        return false;
+    print(diagnosis->command, "postoffice message show %" PRIu64, counts->oldest_undelivered_id);
+    return true;
+}
+
+static void describe_circuit(struct diagnosis *diagnosis, const struct publisher_view *view)
+{
+    const struct attempt *error = &view->circuit.error;
+    describe_failure(diagnosis, view, error, ", so its circuit is open");
+    if (!may_be_of_message(view, error) || view->publisher.options.type != PUBLISHER_HTTP)
+        return;
+    if (cause_of_order(view) == CAUSE_BLOCKED && name_blocking_message(diagnosis, view))
+        diagnosis->advice = "Repair the target. If it fails only for this message, discard that: "
+                            "the order holds back those behind it.";
+    else if (view->counts.delivered > 0 && may_list_as_dead(view, error))
+        diagnosis->advice = "Check the target and the publisher's URL. If this status means that "
+                            "it will never take these messages, add it to dead_statuses.";
+}
+
 static void describe_pause(struct diagnosis *diagnosis, const struct publisher_view *view)
 {
     bool is_gone = pause_cause(&view->publisher) == PAUSE_GONE;
@@ -335,10 +405,16 @@ static void describe_retries(struct diagnosis *diagnosis, const struct publisher
         describe_count(diagnosis, counts->retrying, "message will be sent again",
                        "messages will be sent again");
     } else {
-        describe_count(diagnosis, counts->retrying, "message has failed and will be tried again",
+        describe_count(diagnosis, counts->retrying > 0 ? counts->retrying : 1,
+                       "message has failed and will be tried again",
                        "messages have failed and will be tried again");
     }
+    if (diagnosis->cause != CAUSE_BLOCKED && may_list_as_dead(view, &counts->last_error))
+        advice = "Make the target accept what it has rejected, or discard that. If its status "
+                 "means never, add it to dead_statuses.";
     advise(diagnosis, view, advice, "search --state retrying --publisher", "");
+    if (diagnosis->cause == CAUSE_BLOCKED && may_be_of_message(view, &counts->last_error))
+        (void)name_blocking_message(diagnosis, view);
     diagnosis->detail = counts->last_error.response;
 }
 
@@ -408,7 +484,7 @@ static void describe(struct diagnosis *diagnosis, const struct publisher_view *v
         describe_absence(diagnosis, view, activity->absent_ms);
         return;
     case CAUSE_CIRCUIT_OPEN:
-        describe_failure(diagnosis, view, &view->circuit.error, ", so its circuit is open");
+        describe_circuit(diagnosis, view);
         return;
     case CAUSE_FAILING:
         describe_failure(diagnosis, view, &view->counts.last_error, "");
@@ -454,6 +530,12 @@ struct diagnosis diagnose(const struct publisher_view *view,
     enum cause cause = cause_of(view, activity, now_ms);
     struct diagnosis diagnosis = {.cause = cause, .advice = ""};
     describe(&diagnosis, view, activity);
+    if ((cause == CAUSE_SLOW || cause == CAUSE_QUEUED) && !replays_well(view) &&
+        attempt_means(&view->counts.last_error, MEANS_REFUSED) &&
+        now_ms < view->counts.last_error_ms + DIAGNOSIS_RECENT_MS)
+        advise(&diagnosis, view,
+               "The target has lately refused requests: give it more capacity, or wait.",
+               "publisher errors", "");
     if (cause == CAUSE_THROTTLED || cause == CAUSE_RATE_LIMIT || cause == CAUSE_SLOW ||
         cause == CAUSE_ORDERED || (cause == CAUSE_QUEUED && !replays_well(view)))
         diagnosis.done_ms = done_ms(view, activity, now_ms);

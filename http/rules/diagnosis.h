@@ -14,6 +14,8 @@
 enum { DIAGNOSIS_LATE_MS = 5000 };
 /* A receiver that misses no message is called absent only after this time. */
 enum { DIAGNOSIS_ABSENT_MS = 60 * 1000 };
+/* For so long after a delivery, failures are taken for those of single messages. */
+enum { DIAGNOSIS_RECENT_MS = 60 * 1000 };
 
 /* If several causes apply, the diagnosis has the one that must end first. */
 #define CAUSES(X)                                                                                  \
@@ -26,9 +28,9 @@ enum { DIAGNOSIS_ABSENT_MS = 60 * 1000 };
     X(CAUSE_RATE_LIMIT, 6, "rate_limit") /* Its own. */                                            \
     X(CAUSE_BLOCKED, 7, "blocked")       /* By a failed message, under an order. */                \
     X(CAUSE_UNDECIDED, 8, "undecided")   /* The same, by an ambiguous one. */                      \
-    X(CAUSE_FAILING, 9, "failing")       /* Nothing has arrived since the last failure. */         \
+    X(CAUSE_FAILING, 9, "failing")       /* Attempts fail, and no others arrive. */                \
     X(CAUSE_REJECTED, 10, "rejected")    /* The target says "not this one". */                     \
-    X(CAUSE_RETRYING, 11, "retrying")    /* Others have arrived since. */                          \
+    X(CAUSE_RETRYING, 11, "retrying")    /* Others arrive. */                                      \
     X(CAUSE_SLOW, 12, "slow")            /* All requests are in flight. */                         \
     X(CAUSE_ORDERED, 13, "ordered")      /* The order allows no more of them. */                   \
     X(CAUSE_UNANSWERED, 14, "unanswered")                                                          \

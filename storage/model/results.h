@@ -31,6 +31,7 @@ struct publisher_counts {
     uint64_t ordered_waits;
     uint64_t ordered_stuck;         /* Those of `ambiguous` that do. */
     uint64_t oldest_undelivered_ms; /* Its message_since_ms(). */
+    uint64_t oldest_undelivered_id;
     uint64_t last_delivered_ms;
     /* Last failure; 0: none. */
     uint64_t last_error_ms;

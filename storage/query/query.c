@@ -175,7 +175,8 @@ static int skip_discarded(struct view *view, uint32_t publisher_id, uint32_t top
 /* The oldest message is the lowest of `next` and the first open, retrying and parked positions.
  * Messages that were discarded before their turn are skipped. */
 int view_oldest(struct view *view, uint32_t publisher_id, uint32_t topic_id,
-                const struct progress *progress, uint64_t *ret_since_ms, struct error *error)
+                const struct progress *progress, uint64_t *ret_since_ms, uint64_t *ret_id,
+                struct error *error)
 {
     uint64_t position = progress->next;
     uint64_t retrying = 0;
@@ -197,6 +198,8 @@ int view_oldest(struct view *view, uint32_t publisher_id, uint32_t topic_id,
         rc = view_first_message(view, topic_id, position, &message, error);
     if (rc == 0)
         *ret_since_ms = message_since_ms(&message);
+    if (rc == 0 && ret_id != NULL)
+        *ret_id = message.id;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -231,7 +234,7 @@ static int counts_fill(struct view *view, const struct publisher *publisher,
     ret->last_error.response = arena_copy(arena, progress.last_error.response);
     if (ret->backlog > 0)
         rc = view_oldest(view, publisher->id, publisher->topic_id, &progress,
-                         &ret->oldest_undelivered_ms, error);
+                         &ret->oldest_undelivered_ms, &ret->oldest_undelivered_id, error);
     progress_close(&progress);
     if (rc == 0)
         rc = view_first_due(view, publisher->id, &ret_view->first_due_ms, error);

@@ -125,7 +125,7 @@ static int find_rank(struct listing *listing, const struct publisher *publisher,
         break;
     case PUBLISHER_BY_AGE:
         if (backlog > 0)
-            rc = view_oldest(listing->view, publisher->id, publisher->topic_id, progress, ret,
+            rc = view_oldest(listing->view, publisher->id, publisher->topic_id, progress, ret, NULL,
                              error);
         if (*ret == 0)
             *ret = UINT64_MAX;

@@ -32,9 +32,11 @@ int view_publisher(struct view *view, uint32_t id, struct arena *arena,
 /* Reads a publisher's progress; close it with progress_close(). A missing row is ERR_CORRUPT. */
 int view_progress(struct view *view, uint32_t publisher_id, struct progress *ret_progress,
                   struct error *error);
-/* Finds the message_since_ms() of the publisher's oldest unsettled message; 0: there is none. */
+/* Finds the message_since_ms() of the publisher's oldest unsettled message; 0: there is none.
+ * `ret_id` may be NULL. */
 int view_oldest(struct view *view, uint32_t publisher_id, uint32_t topic_id,
-                const struct progress *progress, uint64_t *ret_since_ms, struct error *error);
+                const struct progress *progress, uint64_t *ret_since_ms, uint64_t *ret_id,
+                struct error *error);
 /* Finds when the publisher's first retry is due; 0: none. */
 int view_first_due(struct view *view, uint32_t publisher_id, uint64_t *ret_due_ms,
                    struct error *error);

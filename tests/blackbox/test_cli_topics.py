@@ -513,7 +513,7 @@ def test_status_names_each_reason_with_a_command(node, new_receiver):
         "publisher 3": ("Retry-After", "publisher resume 3"),
         "publisher 4": ("rate limit", "publisher change 4 --rate-limit-per-second N"),
         "publisher 5": ("target has rejected", "search --state retrying --publisher 5"),
-        "publisher 6": ("order", "search --state retrying --publisher 6"),
+        "publisher 6": ("order", "message show 1"),
         "publisher 7": ("max_in_flight", "publisher change 7 --max-in-flight N"),
         "publisher 8": ("keeps the order", "publisher change 8 --ordering key"),
         "topic lonely": ("no publisher", "publisher create --topic lonely --target URL"),

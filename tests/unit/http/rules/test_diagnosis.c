@@ -2,6 +2,7 @@
 #include "http/rules/diagnosis.h"
 
 #include "storage/model/options.h"
+#include "tests/sim/dice.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -245,6 +246,69 @@ static void test_a_receiver_is_absent_once_it_misses_a_message_or_after_a_minute
     expect(CAUSE_PAUSED);
 }
 
+static void test_the_cause_is_steady_while_some_messages_fail_and_others_arrive(void **state)
+{
+    struct dice dice = {1};
+    (void)state;
+    let_wait(5, 600000);
+    for (int i = 0; i < 1000; i++) {
+        let_fail(ATTEMPT_HTTP_5XX, (uint16_t)dice_between(&dice, 500, 504));
+        view.counts.last_error_ms = NOW_MS - dice_below(&dice, 10000);
+        view.counts.last_delivered_ms = NOW_MS - dice_below(&dice, 10000);
+        view.circuit = (struct circuit){.state = (enum circuit_state)dice_below(&dice, 3),
+                                        .error = view.counts.last_error};
+        expect(CAUSE_RETRYING);
+    }
+    view.circuit.state = CIRCUIT_CLOSED;
+    view.counts.last_delivered_ms = NOW_MS - DIAGNOSIS_RECENT_MS;
+    expect(CAUSE_FAILING);
+    view.counts.last_error.number = 2;
+    expect(CAUSE_RETRYING);
+    view.circuit.state = CIRCUIT_OPEN;
+    expect(CAUSE_CIRCUIT_OPEN);
+}
+
+static void test_the_message_that_blocks_a_strict_order_is_named(void **state)
+{
+    (void)state;
+    view.publisher.options.ordering = ORDERING_STRICT;
+    view.counts.oldest_undelivered_id = 711;
+    let_wait(5, 600000);
+    let_fail(ATTEMPT_HTTP_5XX, 502);
+    view.circuit.error = view.counts.last_error;
+    for (unsigned i = 0; i < 4; i++) {
+        view.counts.open = i % 2;
+        view.counts.retrying = view.counts.ordered_waits = 1 - i % 2;
+        view.circuit.state = i < 2 ? CIRCUIT_CLOSED : CIRCUIT_OPEN;
+        struct diagnosis diagnosis = expect(i < 2 ? CAUSE_BLOCKED : CAUSE_CIRCUIT_OPEN);
+        assert_string_equal(diagnosis.command, "postoffice message show 711");
+        assert_non_null(strstr(diagnosis.advice, "discard"));
+    }
+}
+
+static void test_dead_statuses_is_advised_only_where_the_target_has_worked(void **state)
+{
+    (void)state;
+    let_wait(100, 600000);
+    let_fail(ATTEMPT_HTTP_4XX, 404);
+    view.circuit = (struct circuit){.state = CIRCUIT_OPEN, .error = view.counts.last_error};
+    assert_null(strstr(expect(CAUSE_CIRCUIT_OPEN).advice, "dead_statuses"));
+    view.counts.delivered = 1;
+    assert_non_null(strstr(expect(CAUSE_CIRCUIT_OPEN).advice, "dead_statuses"));
+    view.counts.last_delivered_ms = NOW_MS;
+    assert_non_null(strstr(expect(CAUSE_RETRYING).advice, "dead_statuses"));
+}
+
+static void test_no_more_requests_are_advised_for_a_target_that_refuses(void **state)
+{
+    (void)state;
+    let_wait(200, 600000);
+    let_fail(ATTEMPT_HTTP_5XX, 503);
+    view.counts.last_delivered_ms = NOW_MS;
+    activity.in_flight = 16;
+    assert_null(strstr(expect(CAUSE_SLOW).advice, "max_in_flight"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +328,12 @@ int main(void)
         cmocka_unit_test_setup(test_the_cause_that_must_end_first_is_named, begin),
         cmocka_unit_test_setup(test_a_receiver_is_absent_once_it_misses_a_message_or_after_a_minute,
                                begin),
+        cmocka_unit_test_setup(test_the_cause_is_steady_while_some_messages_fail_and_others_arrive,
+                               begin),
+        cmocka_unit_test_setup(test_the_message_that_blocks_a_strict_order_is_named, begin),
+        cmocka_unit_test_setup(test_dead_statuses_is_advised_only_where_the_target_has_worked,
+                               begin),
+        cmocka_unit_test_setup(test_no_more_requests_are_advised_for_a_target_that_refuses, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
