@@ -454,7 +454,7 @@ struct outcome {
     struct attempt attempt;
     uint64_t next_attempt_ms; /* Set for RETRYING. */
     bool uncounted;           /* RETRYING without using up an attempt. */
-    /* Refused while other messages arrived: counts as one more in a row. */
+    /* Refused: counts as one more in a row. */
     bool held;
 };
 struct command_outcomes {
