@@ -86,6 +86,9 @@ static void claim(struct matcher *matcher, struct definition *entry, const json_
     size_t count = json_array_size(rows);
     for (size_t i = 0; i < count && entry->shown == NULL; i++) {
         const json_t *row = json_array_get(rows, index == matcher->former ? count - 1 - i : i);
+        /* One that had the target even earlier would repeat what the deleted one has delivered. */
+        if (json_is_true(json_object_get(row, "deleted")) && has_same(row, entry, "topic"))
+            return;
         if (!has_same(row, entry, "topic") || !has_same(row, entry, "type") ||
             table_get(&matcher->unclaimed, id_of(row)) == NULL)
             continue;

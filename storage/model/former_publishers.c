@@ -45,16 +45,18 @@ void former_publishers_append_targets(struct encoder *list, uint32_t id, enum pu
             append_masked(list, entry);
 }
 
-/* Appends the entries that no later one makes needless, and returns their number. */
-static uint32_t append_distinct(struct encoder *out, struct slice own, uint64_t end)
+/* Appends a publisher's entries, but for those that one of `later` makes needless. Returns their
+ * number. */
+static uint32_t append_needed(struct encoder *out, struct slice own, struct slice later,
+                              uint64_t end)
 {
-    struct former_publisher entry, later;
+    struct former_publisher entry, other;
     uint32_t count = 0;
     while (former_publishers_next(&own, &entry) == 0) {
         bool is_needless = false;
-        for (struct slice rest = own; !is_needless && former_publishers_next(&rest, &later) == 0;)
-            is_needless = slice_equal(entry.target, later.target) &&
-                          (entry.name.length == 0 || slice_equal(entry.name, later.name));
+        for (struct slice rest = later; !is_needless && former_publishers_next(&rest, &other) == 0;)
+            is_needless = slice_equal(entry.target, other.target) &&
+                          (entry.name.length == 0 || slice_equal(entry.name, other.name));
         entry.end = end;
         if (!is_needless)
             former_publishers_append(out, entry);
@@ -80,24 +82,28 @@ struct slice former_publishers_add(struct slice list, uint32_t id,
                                    const struct publisher_options *old, struct slice targets,
                                    uint64_t end, struct arena *arena)
 {
-    struct encoder all = {0}, own = {0}, kept = {0};
+    struct encoder all = {0}, earlier = {0}, own = {0}, last = {0}, kept = {0};
     struct former_publisher entry;
     uint32_t count = 0;
-    former_publishers_append_targets(&own, id, old->type, targets);
+    former_publishers_append_targets(&earlier, id, old->type, targets);
     while (former_publishers_next(&list, &entry) == 0) {
         former_publishers_append(entry.id == id ? &own : &all, entry);
         count += entry.id != id;
     }
     append_masked(
-        &own, (struct former_publisher){.id = id,
-                                        .type = old->type,
-                                        .name = old->is_customers ? slice_of(NULL, 0) : old->name,
-                                        .target = old->target});
-    count += append_distinct(&all, encoder_slice(&own), end);
+        &last, (struct former_publisher){.id = id,
+                                         .type = old->type,
+                                         .name = old->is_customers ? slice_of(NULL, 0) : old->name,
+                                         .target = old->target});
+    count += append_needed(&all, encoder_slice(&earlier), encoder_slice(&own), end);
+    count += append_needed(&all, encoder_slice(&own), encoder_slice(&last), end);
+    count += append_needed(&all, encoder_slice(&last), slice_of(NULL, 0), end);
     append_newest(&kept, encoder_slice(&all), count);
     list = arena_copy(arena, encoder_slice(&kept));
     encoder_close(&all);
+    encoder_close(&earlier);
     encoder_close(&own);
+    encoder_close(&last);
     encoder_close(&kept);
     return list;
 }

@@ -58,6 +58,18 @@ def test_entries_find_their_publishers_and_new_ones_repeat_nothing(node, tmp_pat
     assert applied(entry("e", name="crm"), entry("f")) == [(2, "a", 3), (3, "e", 3), (4, "f", 7)]
 
 
+def test_a_target_belongs_to_the_last_publisher_that_had_it(node, tmp_path):
+    node.publish(1)
+    node.post("/api/publishers", entry("a"))
+    change(node, 1, target=entry("b")["target"])
+    node.post("/api/publishers", entry("a"))
+    node.delete("/api/publishers/2")
+    for _ in range(2):
+        good(apply(node, tmp_path, {"publishers": [entry("a")]}))
+        assert backlogs(node) == [(1, "b", 1), (3, "a", 0)]
+        change(node, 3, target=entry("c")["target"])
+
+
 def test_a_dry_run_refuses_what_cannot_be_applied(node, tmp_path):
     node.topic("other")
     node.publisher("https://crm.example/", "other", name="crm")
