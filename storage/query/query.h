@@ -67,9 +67,9 @@ struct trouble {
     /* These two leave out paused publishers. */
     uint64_t open_circuits;
     uint64_t oldest_ms; /* Of the oldest waiting message; 0: none waits. */
-    /* Those with the oldest open circuits, with the oldest backlogs, and with ambiguous deliveries.
-     * An id may be there once for each kind. */
-    uint32_t ids[3 * BOUND_METRICS_TROUBLED];
+    /* Those with the oldest open circuits, with the oldest backlogs, with the oldest of paused
+     * publishers, and with ambiguous deliveries. An id may be there once for each kind. */
+    uint32_t ids[4 * BOUND_METRICS_TROUBLED];
     uint32_t count;
 };
 /* Lists only ids above `after_id`, and only backlogs that began before `late_before_ms`. */

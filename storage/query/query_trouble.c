@@ -17,7 +17,7 @@ struct survey {
     uint32_t after_id;
     uint64_t late_before_ms;
     struct trouble *trouble;
-    struct worst circuits, backlogs, ambiguous;
+    struct worst circuits, backlogs, paused, ambiguous;
 };
 
 static void rank(struct worst *worst, uint32_t id, uint64_t since_ms)
@@ -49,8 +49,9 @@ static void count(void *context, const struct publisher_view *view)
         return;
     if (is_open)
         rank(&survey->circuits, id, view->circuit.since_ms);
-    if (oldest_ms != 0 && oldest_ms < survey->late_before_ms)
-        rank(&survey->backlogs, id, oldest_ms);
+    uint64_t since_ms = view->counts.oldest_undelivered_ms;
+    if (since_ms != 0 && since_ms < survey->late_before_ms)
+        rank(view->publisher.paused ? &survey->paused : &survey->backlogs, id, since_ms);
     if (view->counts.ambiguous > 0)
         rank(&survey->ambiguous, id, 0);
 }
@@ -108,6 +109,7 @@ int query_trouble(struct view *view, uint32_t after_id, uint64_t late_before_ms,
     int rc = query_each_busy(view, 0, count, &survey, error);
     add_ids(ret, &survey.circuits);
     add_ids(ret, &survey.backlogs);
+    add_ids(ret, &survey.paused);
     add_ids(ret, &survey.ambiguous);
     return rc;
 }
