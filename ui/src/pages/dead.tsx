@@ -1,6 +1,7 @@
 /* Dead letters, by publisher and cause; below, ambiguous deliveries. */
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Bulk } from '../actions/bulk.tsx'
+import { HostDialog } from '../actions/host.tsx'
 import { queryText } from '../api/request.ts'
 import type { MessagePage, Publisher, PublisherError, PublisherPage } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
@@ -179,6 +180,24 @@ function Head(props: { first: string }) {
     )
 }
 
+/** Offers one dialog for each host at which several publishers have dead letters. */
+function Hosts({ of: publishers }: { of: Publisher[] }) {
+    const [asked, setAsked] = useState<string | undefined>()
+    const hosts = publishers.flatMap(({ host }) => host ?? [])
+    const shared = [...new Set(hosts.filter((host, index) => hosts.indexOf(host) < index))]
+    if (!may('operate') || shared.length === 0) return null
+    return (
+        <div class="filters">
+            {shared.map((host) => (
+                <button type="button" key={host} class="link" onClick={() => setAsked(host)}>
+                    Send all again to <bdi>{host}</bdi>…
+                </button>
+            ))}
+            {asked === undefined ? null : <HostDialog host={asked} action="replay" onClose={() => setAsked(undefined)} />}
+        </div>
+    )
+}
+
 export function Dead() {
     const [asked, setAsked] = useState<Asked | undefined>()
     const [limit, setLimit] = useState(step)
@@ -218,6 +237,7 @@ export function Dead() {
                                             : 'were given up. They are'}{' '}
                                         kept until somebody decides.
                                     </p>
+                                    <Hosts of={dead} />
                                     <table class="stack">
                                         <Head first="Publisher and last error" />
                                         <tbody>

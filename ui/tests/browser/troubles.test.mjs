@@ -80,6 +80,9 @@ test('three broken services are named on the first screen, and each is helped in
     const totals = async (query) => (await cluster.api('GET', `/api/publishers?${query}`)).totals
     crm.answer('127.0.0.1', 200)
     await press(page, 'Send again…')
+    await confirm(`Send 10 dead letters again to ${hosts[2]}?`, 'Cancel')
+    await page.goto('dead')
+    await press(page, /^Send all again to/)
     await confirm(`Send 10 dead letters again to ${hosts[2]}?`, 'Send again')
     await until('all are sent again', () => crm.got.length === 20)
 
