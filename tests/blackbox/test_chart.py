@@ -5,6 +5,7 @@ import contextlib
 import json
 import re
 import shutil
+import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -14,7 +15,7 @@ import yaml
 from node import ROOT
 from released_data import VERSIONS
 from test_manifests import (  # noqa: F401
-    CHART, EVERYTHING, NAME, environment, helm, objects_in, objects_of, pod_of, pytestmark,
+    CHART, EVERYTHING, NAME, TOOLS, environment, helm, objects_in, objects_of, pod_of, pytestmark,
     run_tool, selectors,
 )  # fmt: skip
 
@@ -85,8 +86,8 @@ def kubernetes_with(objects):
         if group:
             versions = [{"groupVersion": f"{group}/v1", "version": "v1"}]
             answers["/apis"]["groups"].append({"name": group, "versions": versions})
-    kind, name = "PersistentVolumeClaim", "persistentvolumeclaims"
-    answers["/api/v1"]["resources"].append({"name": name, "kind": kind, "namespaced": True})
+    for kind, name in (("PersistentVolumeClaim", "persistentvolumeclaims"), ("Pod", "pods")):
+        answers["/api/v1"]["resources"].append({"name": name, "kind": kind, "namespaced": True})
     for (kind, name), each in objects.items():
         answers[f"/api/v1/namespaces/default/{kind.lower()}s/{name}"] = each
 
@@ -408,3 +409,39 @@ def test_the_notes_name_what_is_missing():
     assert "create secret generic events " in notes() and "set image.repository" in notes()
     told = notes("--set=image.repository=registry.example/po,monitoring.enabled=true")
     assert "events-scrape" in told and "image.repository" not in told
+
+
+@pytest.mark.parametrize(
+    "paths, base",
+    [(["/in", "/po/"], "/po"), (["/po", "/"], ""), (["/api/messages"], ""), (["/po(/|$)(.*)"], "")],
+)
+def test_the_nodes_serve_the_path_of_the_ingress(tmp_path, paths, base):
+    hosts = [{"host": "a.example", "paths": [{"path": each} for each in paths]}]
+    objects = helm(tmp_path, ingress={"enabled": True, "hosts": hosts})
+    assert environment(objects)["POSTOFFICE_ADVERTISE_URL"].endswith(f":4000{base}")
+
+
+def test_an_offline_pod_may_run_where_the_nodes_do(tmp_path):
+    """The real kubectl reads the StatefulSet from a file, and prints the pod."""
+    objects = helm(tmp_path, **EVERYTHING)
+    nodes = objects["StatefulSet", "postoffice"]
+    nodes["spec"]["replicas"] = 0
+    (tmp_path / "set.json").write_text(json.dumps(nodes))
+    (tmp_path / "kubectl").write_text(f"""#!/bin/bash
+        case "$1 $2" in
+        "get statefulset") exec {TOOLS}/kubectl label --local -f {tmp_path}/set.json a=b -o "$5" ;;
+        "get pvc") echo it exists ;;
+        run*) exec {TOOLS}/kubectl run "$2" $SERVER --dry-run=client -o json "${{@:5}}" ;;
+        esac""")
+    (tmp_path / "kubectl").chmod(0o755)
+    command = [ROOT / "deploy/kubernetes/offline", "postoffice-0", "restore", "-"]
+    with kubernetes_with({}) as options:
+        server = re.search(r"http://[\d.:]+", str(options))[0]
+        env = {"PATH": f"{tmp_path}:/usr/bin:/bin", "HOME": tmp_path, "SERVER": f"-s={server}"}
+        pod = json.loads(subprocess.check_output(command, env=env))["spec"]
+    for name in ("tolerations", "nodeSelector", "priorityClassName", "securityContext"):
+        assert pod[name] == pod_of(objects)[name]
+    (container,) = pod["containers"]
+    assert container["resources"] == pod_of(objects)["containers"][0]["resources"]
+    assert container["args"] == ["restore", "-"] and "livenessProbe" not in container
+    assert pod["restartPolicy"] == "Never" and len(pod["volumes"]) == 1

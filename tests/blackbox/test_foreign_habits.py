@@ -202,12 +202,12 @@ def test_an_origin_host_has_nothing(node, name, request, status, body, error):
     node.request("PATCH", path, {"recovery_enabled": False})
 
 
-@pytest.mark.parametrize("form", ["http://{}/", ' "{}"\n'])
+@pytest.mark.parametrize("form", ["http://{}/", ' "{}"\n', "::ffff:{}"])
 def test_the_emulators_address_as_people_write_it(new_node, request, form):
     google = PubSub().up()
     request.addfinalizer(google.down)
     variable = "PUBSUB_EMULATOR_HOST=" + form.format(f"{google.host}:{google.port}")
-    node = new_node("--pubsub-project=shop", prefix=["env", variable])
+    node = new_node("--pubsub-project=shop", prefix=["env", variable, "POSTOFFICE_REJOIN=FALSE"])
     wait_level(node)
     node.topic()
     publisher = node.publisher("orders-out", type="pubsub")["id"]

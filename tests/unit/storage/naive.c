@@ -115,6 +115,10 @@ struct command_result naive_publisher_create(struct naive *naive,
     uint64_t first = naive_first_position(naive, topic_id);
     publisher->start =
         create->from_now || first == 0 ? naive_last_position(naive, topic_id) + 1 : first;
+    const struct naive_publisher *former = &naive->publishers[create->after_id];
+    if (former->topic_id == topic_id && former->end != 0 &&
+        naive->twist != TWIST_SUCCESSOR_FROM_NOW)
+        publisher->start = former->end;
     publisher->next = publisher->start;
     for (uint64_t p = publisher->start; p <= naive->sequence; p++)
         if (naive->at[p] != 0 && naive->messages[naive->at[p]].gone)
@@ -171,6 +175,8 @@ struct command_result naive_publisher_delete(struct naive *naive, uint32_t id)
         return naive_answer(naive, ERR_NOT_FOUND);
     result.topic_id = naive->publishers[id].topic_id;
     naive_publisher_drop(naive, id);
+    if (naive->has_level_7)
+        naive->publishers[id].end = naive_last_position(naive, result.topic_id) + 1;
     naive_happened(naive, HISTORY_PUBLISHER, HISTORY_DELETED, id);
     result.id = id;
     return result;

@@ -66,6 +66,8 @@ enum naive_twist {
     TWIST_CANCELLED_FOR_PRESENT,
     TWIST_EXCLUDED_KEEPS,
     TWIST_OPEN_NOT_ERASED,
+    TWIST_RETRY_REVIVES_DISCARDED,
+    TWIST_SUCCESSOR_FROM_NOW,
     TWIST_COUNT,
 };
 
@@ -113,6 +115,7 @@ struct naive_cell {
 bool naive_doubt(const struct naive_cell *cell);
 
 struct naive_publisher {
+    uint64_t end; /* Where its topic stood when it was deleted; 0: that is not remembered. */
     bool exists;
     bool purging;
     uint32_t topic_id;

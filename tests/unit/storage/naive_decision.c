@@ -130,7 +130,9 @@ static void decide_all(struct naive *naive, bool is_discard, uint64_t position, 
                        struct command_result *result)
 {
     int worst = ERR_CONFLICT;
-    bool spares = !is_discard && naive->has_level_7 && has_other_to_retry(naive, position);
+    bool spares = !is_discard && naive->has_level_7 &&
+                  naive->twist != TWIST_RETRY_REVIVES_DISCARDED &&
+                  has_other_to_retry(naive, position);
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
         if (naive_find(naive, id) == NULL || naive->publishers[id].topic_id != topic_id ||
             !naive_wants(naive, id, position))

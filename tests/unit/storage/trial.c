@@ -113,6 +113,9 @@ static void do_publisher(struct trial *trial)
         .options = fixture_publisher(target),
     };
     random_options(trial, &create.options);
+    for (uint32_t id = 1; create.from_now && id <= trial->naive->publisher_count; id++)
+        if (trial->naive->publishers[id].end != 0)
+            create.after_id = id;
     command_publisher_create_encode(&trial->entry, trial->now_ms, &create);
     expect(trial, naive_publisher_create(trial->naive, &create));
 }
@@ -480,6 +483,34 @@ static void do_records(struct trial *trial, bool erases, uint64_t id)
     expect(trial, erases ? naive_erase(naive, &records) : naive_cancel(naive, &records));
 }
 
+/* By chance alone, a retry would seldom meet a discarded delivery beside one that has failed. This
+ * discards a message for one publisher, and then retries it for all. Returns false if none fits. */
+static bool discard_and_retry(struct trial *trial)
+{
+    struct naive *naive = trial->naive;
+    for (uint64_t position = naive->sequence; position > 0; position--) {
+        struct command_decision decision = {.message_id = naive->at[position]};
+        bool has_failed = false;
+        for (uint32_t id = 1; id <= naive->publisher_count; id++) {
+            if (naive_find(naive, id) == NULL || !naive_wants(naive, id, position))
+                continue;
+            int status = (int)naive->publishers[id].cells[position].status;
+            if (status == NAIVE_UNSEEN)
+                decision.publisher_id = id;
+            has_failed |= status == NAIVE_OPEN || status == NAIVE_WAITING || status == NAIVE_DEAD;
+        }
+        if (!has_failed || decision.publisher_id == 0)
+            continue;
+        command_decision_encode(&trial->entry, COMMAND_DISCARD, trial->now_ms, &decision);
+        expect(trial, naive_decision(naive, true, &decision));
+        decision.publisher_id = 0;
+        command_decision_encode(&trial->entry, COMMAND_RETRY, trial->now_ms, &decision);
+        expect(trial, naive_decision(naive, false, &decision));
+        return true;
+    }
+    return false;
+}
+
 static void do_decision(struct trial *trial)
 {
     bool discard = below(trial, 2) == 0;
@@ -502,6 +533,8 @@ static void do_decision(struct trial *trial)
         do_records(trial, discard, discard ? decision.message_id : one_scheduled(trial));
         return;
     }
+    if (trial->naive->has_level_7 && decision.message_id % 8 == 1 && discard_and_retry(trial))
+        return;
     command_decision_encode(&trial->entry, discard ? COMMAND_DISCARD : COMMAND_RETRY, trial->now_ms,
                             &decision);
     expect(trial, naive_decision(trial->naive, discard, &decision));

@@ -64,6 +64,9 @@ static void test_challenges(void **state)
     char *answer = ask(&house, "GET", "/api/topics", "", "");
     assert_non_null(strcasestr(answer, basic));
     free(answer);
+    answer = ask(&house, "GET", "/api/topics", "X-Requested-With: fetch\r\n", "");
+    assert_null(strcasestr(answer, basic));
+    free(answer);
     answer = ask(&house, "GET", "/api/topics", "Sec-Fetch-Mode: cors\r\n", "");
     assert_null(strcasestr(answer, basic));
     free(answer);
