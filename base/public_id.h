@@ -1,5 +1,5 @@
 /* public_id.h - the name of a message that is unique across clusters: "msg_" and 26 characters of
- * base32 (RFC 4648, lower case, no padding) over the id space and the id, both big-endian. No index
+ * base32 (RFC 4648, lower case, no padding) over an upper half and the id, both big-endian. No index
  * is needed to find it.
  * Thread: any. */
 #ifndef POSTOFFICE_BASE_PUBLIC_ID_H

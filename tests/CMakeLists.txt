@@ -134,7 +134,8 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         command_purge_encode command_topic_purge_encode deferred_next
         state_hash_add state_hash_subtract machine_write_deferred command_shares apply_purge
         attempt_history_leaves_doubt pipeline_admit link_judge link_apply
-        link_turns_begin provenance_origin_space)
+        link_turns_begin provenance_origin_space
+        id_space_hashed)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
 

@@ -80,6 +80,7 @@ struct backend_outcome {
     const char *field;
     const char *detail;
     uint64_t id;
+    uint64_t received_ms;
     bool replayed;
     uint64_t limit_bytes; /* Its topic has reached this limit; 0: it has not. */
 };
@@ -180,6 +181,7 @@ struct backend_page {
 
 struct backend_published {
     uint64_t id; /* This is the first of `count` consecutive ids. */
+    uint64_t received_ms;
     uint32_t count;
     bool replayed; /* An earlier request with the same key has published them. */
     bool behind;   /* The request of a link was refused, because it is behind its mark. */
@@ -198,6 +200,7 @@ struct backend_topics {
     const struct backend_recovery *recoveries;
     uint64_t default_bytes;             /* --topic-max-bytes; 0: none. */
     enum publisher_type publisher_type; /* topic_of() sets it for a publisher or a replay. */
+    struct id_source message;           /* topic_of() sets it for a message. */
 };
 
 struct backend_publishers {

@@ -104,7 +104,8 @@ void message_write(struct json_writer *json, const struct backend_result *result
     const struct message_view *view = &result->messages.all[index];
     const struct message *message = &view->message;
     char public_id[PUBLIC_ID_SIZE];
-    public_id_format(public_id, id_space_of(result->id_spaces, message->id), message->id);
+    public_id_format(public_id, id_space_public(result->id_spaces, id_source_of(message)),
+                     message->id);
     json_write_begin(json, '{');
     json_member_u64(json, "id", message->id);
     json_member_text(json, "public_id", slice_of(public_id, PUBLIC_ID_LENGTH));

@@ -50,8 +50,8 @@ static void write_problem(struct request *request, const struct problem *problem
 }
 
 static void write_outcome(struct request *request, const struct id_spaces *id_spaces,
-                          const struct backend_outcome *outcome, struct slice topic,
-                          const struct place *place)
+                          const struct backend_outcome *outcome,
+                          const struct backend_publish *publish, const struct place *place)
 {
     if (outcome->code != 0) {
         struct problem problem = {0};
@@ -59,7 +59,7 @@ static void write_outcome(struct request *request, const struct id_spaces *id_sp
                         &(struct backend_result){.code = outcome->code,
                                                  .field = outcome->field,
                                                  .detail = outcome->detail,
-                                                 .full_topic = topic,
+                                                 .full_topic = publish->topic,
                                                  .limit_bytes = outcome->limit_bytes},
                         &problem);
         write_problem(request, &problem, &request->answer);
@@ -67,7 +67,9 @@ static void write_outcome(struct request *request, const struct id_spaces *id_sp
     }
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    publish_write_ids(&json, id_spaces, outcome->id + place->offset);
+    publish_write_ids(&json, id_spaces,
+                      (struct id_source){outcome->id + place->offset, outcome->received_ms,
+                                         id_source_of(&publish->messages[place->offset]).content});
     if (outcome->replayed && place->has_own_key)
         json_member_boolean(&json, "replayed", true);
     json_write_end(&json, '}');
@@ -95,7 +97,7 @@ static void on_published(struct request *request, const struct backend_result *r
             continue;
         }
         write_outcome(request, result->id_spaces, &result->batch.outcomes[place->publish],
-                      batch->publishes[place->publish].topic, place);
+                      &batch->publishes[place->publish], place);
         place++;
     }
     if (all_replayed(result))

@@ -44,6 +44,8 @@ static void on_stored(struct request *request, const struct backend_result *resu
     if (mark != NULL && mark->is_whole) /* A restore changes it. */
         json_member_u64(&json, "centre",
                         (uint32_t)id_space_of(backend->id_spaces(backend->context), UINT64_MAX));
+    if (backend->id_spaces(backend->context)->hashed_from != 0)
+        json_member_boolean(&json, "hashes", true);
     if (mark != NULL && mark->lost_upto != 0) {
         json_member_u64(&json, "lost_from", mark->lost_from);
         json_member_u64(&json, "lost_upto", mark->lost_upto);

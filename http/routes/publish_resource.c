@@ -15,11 +15,12 @@ static void mark_replayed(struct request *request, const struct backend_result *
         request_header(request, "idempotent-replayed", slice_text("true"));
 }
 
-void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces, uint64_t id)
+void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces,
+                       struct id_source source)
 {
     char public_id[PUBLIC_ID_SIZE];
-    public_id_format(public_id, id_space_of(id_spaces, id), id);
-    json_member_u64(json, "id", id);
+    public_id_format(public_id, id_space_public(id_spaces, source), source.id);
+    json_member_u64(json, "id", source.id);
     json_member_text(json, "public_id", slice_of(public_id, PUBLIC_ID_LENGTH));
 }
 
@@ -28,7 +29,9 @@ static void on_published(struct request *request, const struct backend_result *r
     mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    publish_write_ids(&json, result->id_spaces, result->published.id);
+    publish_write_ids(&json, result->id_spaces,
+                      (struct id_source){result->published.id, result->published.received_ms,
+                                         request->content_hash});
     request_data_send(request, &json, 201);
 }
 
@@ -77,8 +80,10 @@ static void publish_one(struct request *request, enum body_schedule schedule,
     identity_check_topic(request, publish.topic, &problem);
     publish.idempotency = idempotency_key_read(request, route, &problem);
     publish.traceparent = publish_trace(request);
-    if (!request_failed(request, &problem))
-        backend->publish(backend->context, request_wait(request, finish), &publish);
+    if (request_failed(request, &problem))
+        return;
+    request->content_hash = id_source_of(&message).content;
+    backend->publish(backend->context, request_wait(request, finish), &publish);
 }
 
 void message_publish(struct request *request)

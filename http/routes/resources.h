@@ -133,7 +133,8 @@ void token_write(struct json_writer *json, const struct token *token, uint64_t n
 void token_topics_write(struct json_writer *json, struct slice topics);
 
 /* Writes the members `id` and `public_id` (publish_resource.c). */
-void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces, uint64_t id);
+void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces,
+                       struct id_source source);
 /* Returns the request's valid traceparent, or an empty text. */
 struct slice publish_trace(struct request *request);
 

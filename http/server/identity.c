@@ -1,6 +1,7 @@
 #include "http/server/identity.h"
 
 #include "base/bounds.h"
+#include "base/public_id.h"
 #include "base/slice_parse.h"
 #include "http/server/authorization.h"
 #include "http/server/park.h"
@@ -305,11 +306,24 @@ void identity_check_delivery(const struct request *request, uint32_t publisher_i
 
 /* ---- What the path names ---- */
 
+/* Returns whether it is a hashed public id, which only its message can confirm. */
+static bool names_hashed_id(const struct request *request, uint64_t *ret_space)
+{
+    const struct backend *backend = request_backend(request);
+    uint64_t id;
+    return request->route->reach == SCOPE_MESSAGE &&
+           public_id_parse(request->parameter, ret_space, &id) &&
+           id_is_hashed(backend->id_spaces(backend->context), id);
+}
+
 static void on_topic_known(struct request *request, const struct backend_result *result)
 {
     struct problem problem = {0};
+    uint64_t space;
     request->topic = arena_copy(&request->arena, result->topics.all[0].options.name);
-    if (!identity_has_topic(request, request->topic))
+    if (!identity_has_topic(request, request->topic) ||
+        (names_hashed_id(request, &space) &&
+         space != id_space_public(result->id_spaces, result->topics.message)))
         problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);
     else if (request->route->reach != SCOPE_MESSAGE)
         check_types(request, 1u << result->topics.publisher_type, &problem);
@@ -329,7 +343,8 @@ void identity_confine(struct request *request)
     void (*handle)(struct request *) = request->route->handle;
     uint64_t id;
     uint32_t small;
-    if (request->caller.topics.length == 0 || request->route->right == RIGHT_NONE) {
+    if ((request->caller.topics.length == 0 && !names_hashed_id(request, &(uint64_t){0})) ||
+        request->route->right == RIGHT_NONE) {
         handle(request);
         return;
     }

@@ -79,16 +79,17 @@ struct request {
     /* ---- Handling ---- */
     uint64_t ticket; /* 0: none. */
     request_finish finish;
-    request_finish fail; /* It takes a result with an error; NULL: the usual answer is sent. */
-    bool is_admitted;    /* It has passed the checks before the handler. */
-    bool is_readmitted;  /* It has gone through them a second time, for the leader's 401. */
-    bool is_catching_up; /* It waits until this node is current (park.h). */
-    bool keyed;          /* The request has an idempotency key. */
-    bool is_webhook;     /* An inbox has admitted it. */
-    bool is_in_doubt;    /* An earlier leader may have stored it, so 503 would be untrue. */
-    void *held;          /* The handler's callbacks keep their own state here. */
-    struct arena arena;  /* It is emptied for each retry. */
-    struct arena kept;   /* It holds what was set before the handler ran. */
+    request_finish fail;   /* It takes a result with an error; NULL: the usual answer is sent. */
+    bool is_admitted;      /* It has passed the checks before the handler. */
+    bool is_readmitted;    /* It has gone through them a second time, for the leader's 401. */
+    bool is_catching_up;   /* It waits until this node is current (park.h). */
+    bool keyed;            /* The request has an idempotency key. */
+    bool is_webhook;       /* An inbox has admitted it. */
+    bool is_in_doubt;      /* An earlier leader may have stored it, so 503 would be untrue. */
+    void *held;            /* The handler's callbacks keep their own state here. */
+    uint64_t content_hash; /* Of the one message that it publishes, for its public id. */
+    struct arena arena;    /* It is emptied for each retry. */
+    struct arena kept;     /* It holds what was set before the handler ran. */
 
     /* ---- The answer ---- */
     struct encoder answer; /* The body is written here. */

@@ -103,7 +103,9 @@ bool message_id_parameter(struct request *request, uint64_t *ret_id)
     uint64_t space;
     if (!public_id_parse(request->parameter, &space, ret_id))
         return request_id_parameter(request, ret_id);
-    if (space != 0 && space == id_space_of(backend->id_spaces(backend->context), *ret_id))
+    const struct id_spaces *spaces = backend->id_spaces(backend->context);
+    /* identity_confine() compares a hashed one with its message. */
+    if (id_is_hashed(spaces, *ret_id) || (space != 0 && space == id_space_of(spaces, *ret_id)))
         return true;
     struct problem problem = {0};
     problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);

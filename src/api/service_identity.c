@@ -111,6 +111,8 @@ static int find_topic(struct service_read *read, struct view *view, struct topic
     if (read->resource == RESOURCE_MESSAGE) {
         rc = query_message(view, read->id, arena, &message, error);
         topic->options.name = message.topic;
+        if (rc == 0)
+            read->result.topics.message = id_source_of(&message.message);
         return rc;
     }
     uint32_t publisher_id = (uint32_t)read->id;

@@ -117,6 +117,7 @@ struct service_read {
     bool (*then)(struct service_read *read);
     uint64_t id;
     uint64_t id_space; /* Of the message `id`. */
+    bool is_hashed;    /* Its public id is. */
     uint32_t publisher_id;
     uint64_t now_ms;
     enum backend_resource resource;

@@ -102,6 +102,7 @@ static struct backend_outcome outcome_of(struct service *service, int code,
     outcome.replayed = result->code == ERR_EXISTS;
     outcome.code = outcome.replayed ? 0 : result->code;
     outcome.id = result->id;
+    outcome.received_ms = outcome.replayed ? result->first_ms : result->time_ms;
     if (result->code == 0)
         service->published += result->count;
     service->refused += result->code == ERR_NO_SPACE || result->code == ERR_BUSY;
@@ -131,6 +132,7 @@ void service_on_published(void *context, uint64_t ticket, int code, uint64_t ind
                                       .field = outcome.field,
                                       .detail = outcome.detail,
                                       .published = {.id = outcome.id,
+                                                    .received_ms = outcome.received_ms,
                                                     .count = code == 0 ? result->count : 0,
                                                     .replayed = outcome.replayed}};
     if (outcome.limit_bytes != 0) {

@@ -110,7 +110,11 @@ static int make_request(struct service_read *read, const struct explain *facts,
                                              .now_ms = read->now_ms,
                                              .signer = signer_new(),
                                              .verifier = inbox_verifier_new()};
-    public_id_format(public_id, read->id_space, facts->message.id);
+    public_id_format(public_id,
+                     read->is_hashed
+                         ? id_space_hashed(read->id_space, id_source_of(&facts->message))
+                         : read->id_space,
+                     facts->message.id);
     outgoing_make(&outgoing, &send, &context);
     struct json_writer json = json_writer_of(&out);
     if (publisher->options.type == PUBLISHER_PUBSUB)
@@ -146,6 +150,8 @@ void service_message_request(void *context, uint64_t ticket, enum backend_consis
     struct service_read *read = service_read_new(service, ticket, run_request);
     read->id = id;
     read->publisher_id = publisher_id;
-    read->id_space = id_space_of(&catalog_identity(service->parts.catalog)->id_spaces, id);
+    const struct id_spaces *spaces = &catalog_identity(service->parts.catalog)->id_spaces;
+    read->id_space = id_space_of(spaces, id);
+    read->is_hashed = id_is_hashed(spaces, id);
     service_read_submit(read, consistency);
 }

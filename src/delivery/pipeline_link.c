@@ -232,6 +232,7 @@ static void note_answer(struct pipeline *pipeline, const struct link_answer *ans
     else if (pipeline->link.news == NEWS_NONE && pipeline_in_outage(pipeline))
         pipeline->link.news = NEWS_BACK;
     pipeline->link.centre = answer->centre;
+    pipeline->link.head.centre_hashes = answer->hashes;
     note_loss(pipeline, answer);
 }
 

@@ -30,10 +30,10 @@ struct delivery_send {
      * halves. */
     bool follows;  /* This is not its first one. */
     uint32_t rest; /* So many come after this one. */
-    /* For a link: the head of its request, and this cluster's id space. NULL: it is a test or a
+    /* For a link: the head of its request, and this cluster's id spaces. NULL: it is a test or a
      * check. */
     const struct link_head *link;
-    uint64_t id_space;
+    const struct id_spaces *id_spaces;
     uint64_t origins_from;             /* As in struct link_sender. */
     bool beat;                         /* The request has no lines. */
     uint32_t patience;                 /* Its time-out is doubled so often. */
@@ -75,6 +75,7 @@ enum target_fault {
 struct link_answer {
     bool behind;     /* It has refused the request, which ends as TARGET_NOT_SENT. */
     uint64_t centre; /* A number that a restore changes; 0: the centre is too old to tell. */
+    bool hashes;     /* It completes brief lines with hashed ids. */
     uint64_t reached;
     uint64_t lost_from;
     uint64_t lost_upto;

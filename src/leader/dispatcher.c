@@ -147,8 +147,7 @@ static void send_to_target(struct dispatcher *dispatcher, const struct delivery_
 {
     struct delivery_target *target = dispatcher->parts.target;
     struct delivery_send whole = *send;
-    whole.id_space =
-        id_space_of(&catalog_identity(dispatcher->parts.catalog)->id_spaces, UINT64_MAX);
+    whole.id_spaces = &catalog_identity(dispatcher->parts.catalog)->id_spaces;
     whole.origins_from = catalog_origins_from(dispatcher->parts.catalog);
     if (send->options->body_format == BODY_ORIGINAL) {
         const struct topic *topic =
@@ -165,8 +164,10 @@ static void port_send(void *context, const struct delivery_send *send)
     struct dispatcher *dispatcher = context;
     const struct id_spaces *spaces = &catalog_identity(dispatcher->parts.catalog)->id_spaces;
     uint64_t id = send->shared->message.id;
-    char public_id[PUBLIC_ID_SIZE];
-    public_id_format(public_id, id_space_of(spaces, id), id);
+    char public_id[PUBLIC_ID_SIZE] = "";
+    if (send->options->type != PUBLISHER_LINK) /* A line has its id in another form. */
+        public_id_format(public_id, id_space_public(spaces, id_source_of(&send->shared->message)),
+                         id);
     send_to_target(dispatcher, send, public_id);
 }
 

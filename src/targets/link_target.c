@@ -3,7 +3,6 @@
 #include "base/json_find.h"
 #include "base/json_scan.h"
 #include "base/list.h"
-#include "base/public_id.h"
 #include "http/wire/gzip.h"
 #include "storage/model/attempt.h"
 #include "storage/model/command.h"
@@ -140,6 +139,7 @@ static bool read_answer(struct batch *batch, struct slice body, struct link_answ
         !read_number(data, "reached", &ret_answer->reached) || !json_scan_enter(&scan, KIND_ARRAY))
         return false;
     (void)read_number(data, "centre", &ret_answer->centre);
+    ret_answer->hashes = slice_is(json_find(data, "hashes"), "true");
     if (read_number(data, "lost_from", &ret_answer->lost_from))
         (void)read_number(data, "lost_upto", &ret_answer->lost_upto);
     for (; json_scan_item(&scan, &item); lines--) {
@@ -258,7 +258,7 @@ static struct batch *batch_new(struct link_target *target, const struct delivery
     struct link_head head = {.test = true, .beat_seconds = 1};
     if (send->link != NULL)
         head = *send->link;
-    head.id_space = send->id_space;
+    head.id_space = id_space_of(send->id_spaces, UINT64_MAX);
     link_head_encode(&batch->plain, &head);
     batch->target = target;
     batch->has_lines = !send->beat && !send->check;
@@ -283,18 +283,20 @@ static struct batch *batch_new(struct link_target *target, const struct delivery
     return batch;
 }
 
-static void add_line(struct batch *batch, const struct delivery_send *send, const char *public_id)
+static void add_line(struct batch *batch, const struct delivery_send *send)
 {
     const struct link_line line = {.position = send->shared->position,
                                    .replay_id = send->replay_id,
                                    .doubt = send->doubt,
                                    .message = send->shared->message};
-    struct link_sender sender = {.id_space = send->id_space,
-                                 .message_space = send->id_space,
-                                 .topic = send->topic,
-                                 .origins_from = send->origins_from,
-                                 .has_met = send->link != NULL && send->link->has_met};
-    (void)public_id_parse(slice_text(public_id), &sender.message_space, &(uint64_t){0});
+    const struct link_sender sender = {
+        .id_space = id_space_of(send->id_spaces, UINT64_MAX),
+        .message_space = id_space_of(send->id_spaces, line.message.id),
+        .topic = send->topic,
+        .origins_from = send->origins_from,
+        .has_met = send->link != NULL && send->link->has_met,
+        .is_hashed = id_is_hashed(send->id_spaces, line.message.id),
+        .centre_hashes = send->link != NULL && send->link->centre_hashes};
     link_line_encode(&batch->plain, &line, &sender, &batch->target->scratch);
 }
 
@@ -302,12 +304,13 @@ static void link_target_send(struct delivery_target *interface, const struct del
                              const char *public_id)
 {
     struct link_target *target = container_of(interface, struct link_target, target);
+    (void)public_id;
     if (!send->follows)
         target->filling = batch_new(target, send);
     struct batch *batch = target->filling;
     batch->tokens[batch->count++] = send->token;
     if (batch->has_lines)
-        add_line(batch, send, public_id);
+        add_line(batch, send);
     if (send->rest > 0)
         return;
     target->filling = NULL;

@@ -52,6 +52,9 @@ int apply_level(struct store *store, const struct command *command, struct comma
     }
     if (store->level < FEATURE_LEVEL_ORIGINS && level.level >= FEATURE_LEVEL_ORIGINS)
         begin_origins(store, result);
+    if (store->level < FEATURE_LEVEL_HASHED_IDS && level.level >= FEATURE_LEVEL_HASHED_IDS)
+        store->global.hashed_from = store->global.next_message_id;
+    result->hashed_from = store->global.hashed_from;
     return meta_raise_level(store, level.level, level.version, error);
 }
 

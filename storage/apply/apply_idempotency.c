@@ -113,6 +113,7 @@ static void replay(const struct idempotency *request, const struct idempotency_r
     result->code = ERR_EXISTS;
     result->id = row->id;
     result->count = row->count;
+    result->first_ms = row->until_ms - IDEMPOTENCY_KEPT_MS;
 }
 
 /* ---- During a commit ---- */

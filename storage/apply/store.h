@@ -71,7 +71,9 @@ struct command_result {
     /* TAKEOVER: by ascending id, in the arena of the results. */
     uint32_t ambiguous_count;
     const struct made_ambiguous *ambiguous;
-    uint64_t time_ms; /* The log's clock at this command. */
+    uint64_t time_ms;     /* The log's clock at this command. */
+    uint64_t first_ms;    /* MESSAGES with ERR_EXISTS: that clock at the first request. */
+    uint64_t hashed_from; /* LEVEL: as in struct id_spaces. */
 };
 
 /* Applies the entry at `index`, beginning a transaction when none is open. An entry at or below the

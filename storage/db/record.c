@@ -298,14 +298,14 @@ int record_get_id_spaces(struct transaction *transaction, const struct global_ro
     struct slice key = slice_text(GLOBAL_KEY_SPACES);
     struct slice content = {0};
     int rc = record_get(transaction, DATABASE_GLOBAL, key, &content, error);
-    if (rc == ERR_NOT_FOUND) {
+    if (rc == ERR_NOT_FOUND)
         *ret_spaces = id_spaces_one(row->id_space);
-        return 0;
-    }
-    if (rc != 0)
+    else if (rc != 0)
         return rc;
-    rc = id_spaces_decode(content, ret_spaces);
-    return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
+    else if ((rc = id_spaces_decode(content, ret_spaces)) != 0)
+        return record_error(error, rc, DATABASE_GLOBAL, key);
+    ret_spaces->hashed_from = row->hashed_from;
+    return 0;
 }
 
 int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, struct error *error)

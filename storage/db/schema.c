@@ -234,10 +234,12 @@ static void global_row_serialize(struct serializer *s, struct global_row *row)
     serialize_u32(s, &row->next_publisher_id);
     serialize_u64(s, &row->next_token_id);
     serialize_u64(s, &row->next_audit_id);
-    if (!serialize_has_more(s, row->restored_ms != 0))
+    if (!serialize_has_more(s, row->restored_ms != 0 || row->hashed_from != 0))
         return;
     serialize_u64(s, &row->restored_ms);
     serialize_u64(s, &row->origins_from);
+    if (serialize_has_more(s, row->hashed_from != 0))
+        serialize_u64(s, &row->hashed_from);
 }
 DEFINE_ENCODER(global_row_encode, struct global_row, global_row_serialize)
 DEFINE_DECODER(global_row_decode, struct global_row, global_row_serialize)

@@ -226,9 +226,10 @@ struct global_row {
     uint32_t next_publisher_id;
     uint64_t next_token_id; /* Below 2^32. */
     uint64_t next_audit_id;
-    /* From FEATURE_LEVEL_ORIGINS on, and encoded only if `restored_ms` is not 0. */
+    /* From FEATURE_LEVEL_ORIGINS on, and encoded only if one of the three is not 0. */
     uint64_t restored_ms;  /* The state was not restored after this time. */
     uint64_t origins_from; /* Lower ids may have left by links with their public id. */
+    uint64_t hashed_from;  /* As in struct id_spaces; 0 is not encoded. */
 };
 void global_row_encode(struct encoder *out, const struct global_row *row);
 int global_row_decode(struct slice content, struct global_row *ret_row);

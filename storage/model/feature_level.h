@@ -37,7 +37,8 @@
  *                     pull:// targets; the method of publishers; rotating tokens;
  *                     former targets, and an answer's headers in attempts; asking the leader for its index
  *     7      0.6.0    names of publishers; former publishers, and new ones that follow them;
- *                     a retry at all publishers that leaves discarded deliveries alone
+ *                     a retry at all publishers that leaves discarded deliveries alone;
+ *                     hashed public ids (id_space.h); the role pull; of_customer in the audit
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -103,6 +104,9 @@ enum {
     FEATURE_LEVEL_NAMES = 7,
     FEATURE_LEVEL_FORMER = 7,
     FEATURE_LEVEL_DISCARDED_LAST = 7,
+    FEATURE_LEVEL_HASHED_IDS = 7,
+    FEATURE_LEVEL_PULL_ROLE = 7,
+    FEATURE_LEVEL_OF_CUSTOMER = 7,
     FEATURE_LEVEL_KNOWN = 7, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

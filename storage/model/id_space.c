@@ -2,6 +2,8 @@
 
 #include "base/serialize.h"
 
+#include <xxhash.h>
+
 enum { RANGE_BYTES = 16 };
 
 struct id_spaces id_spaces_one(uint64_t space)
@@ -15,6 +17,32 @@ uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id)
     for (uint32_t i = 0; i < spaces->count && spaces->ranges[i].first_id <= id; i++)
         space = spaces->ranges[i].space;
     return space;
+}
+
+/* Each part is hashed alone: a seed would cost XXH3 a table for each long one. */
+struct id_source id_source_of(const struct message *message)
+{
+    const struct slice parts[] = {message->key, message->attributes, message->payload};
+    uint8_t hashes[3][sizeof(uint64_t)];
+    for (size_t i = 0; i < 3; i++)
+        put_u64(hashes[i], XXH3_64bits(parts[i].data, parts[i].length));
+    return (struct id_source){message->id, message->received_ms,
+                              XXH3_64bits(hashes, sizeof hashes)};
+}
+
+uint64_t id_space_hashed(uint64_t space, struct id_source source)
+{
+    uint8_t numbers[3][sizeof(uint64_t)];
+    put_u64(numbers[0], source.id);
+    put_u64(numbers[1], source.received_ms);
+    put_u64(numbers[2], source.content);
+    return (space ^ XXH3_64bits(numbers, sizeof numbers)) | 1;
+}
+
+uint64_t id_space_public(const struct id_spaces *spaces, struct id_source source)
+{
+    uint64_t space = id_space_of(spaces, source.id);
+    return id_is_hashed(spaces, source.id) ? id_space_hashed(space, source) : space;
 }
 
 /* Drops the oldest ranges, as long as the next one covers all stored messages. */

@@ -7,12 +7,18 @@
  *     row: {first id u64, space u64} ..., ascending, the first from id 1 on
  *
  * The row exists from feature level 3 on, and only after a restore.
+ *
+ * Copies of one disk, or of one running machine, share their id space and give the same ids to
+ * different messages. So from FEATURE_LEVEL_HASHED_IDS on, a public id is *hashed*: the message's id,
+ * time and bytes are mixed into its id space. Both are odd, so that centres of all versions pass the
+ * public id on as it is (provenance.h). The hash is not stored.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
 #define POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
 
 #include "base/bounds.h"
 #include "base/codec.h"
+#include "model.h"
 
 struct id_range {
     uint64_t first_id;
@@ -21,6 +27,7 @@ struct id_range {
 struct id_spaces {
     uint32_t count; /* 0: not known yet. */
     struct id_range ranges[BOUND_ID_SPACES];
+    uint64_t hashed_from; /* The first id that is hashed; 0: none is. It is in the global row. */
 };
 
 /* Returns one id space for all messages; none if `space` is 0. */
@@ -30,6 +37,21 @@ uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id);
 /* Gives another id space to the messages from first_id on, and forgets the ranges below
  * `oldest_id`. Returns false if there are BOUND_ID_SPACES already. */
 bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space, uint64_t oldest_id);
+
+/* What a public id is made from. */
+struct id_source {
+    uint64_t id;
+    uint64_t received_ms;
+    uint64_t content; /* A hash of key, attributes and payload, which no link or command changes. */
+};
+struct id_source id_source_of(const struct message *message);
+static inline bool id_is_hashed(const struct id_spaces *spaces, uint64_t id)
+{
+    return spaces->hashed_from != 0 && id >= spaces->hashed_from;
+}
+/* These return the upper half of a public id: of a hashed one in this id space, and of any. */
+uint64_t id_space_hashed(uint64_t space, struct id_source source);
+uint64_t id_space_public(const struct id_spaces *spaces, struct id_source source);
 
 void id_spaces_encode(struct encoder *out, const struct id_spaces *spaces);
 int id_spaces_decode(struct slice content, struct id_spaces *ret_spaces);

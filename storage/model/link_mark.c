@@ -129,6 +129,15 @@ static bool past_has(struct link_past past, const struct link_line *line)
 
 /* ---- Judging ---- */
 
+static bool was_published_in(const struct link_line *line, uint64_t space)
+{
+    const struct provenance *from = &line->provenance;
+    const struct id_source source = {from->id, from->received_ms,
+                                     id_source_of(&line->message).content};
+    return provenance_public_space(from, &line->message) == space ||
+           id_space_hashed(space, source) == from->id_space;
+}
+
 /* Only a line that has left this topic since the last restore is sure to be here. The cluster of
  * the backup may live on, and send what it has got since. */
 static enum link_verdict judge_route(const struct link_line *line, struct slice topic,
@@ -142,8 +151,7 @@ static enum link_verdict judge_route(const struct link_line *line, struct slice 
             continue;
         if (i == spaces->count - 1)
             return line->is_foreign ? LINK_STORE_MARKED : LINK_SKIP;
-        may_be_here |= provenance_public_space(from, &line->message) != space ||
-                       id_space_of(spaces, from->id) == space;
+        may_be_here |= !was_published_in(line, space) || id_space_of(spaces, from->id) == space;
     }
     return may_be_here || from->maybe_duplicate ? LINK_STORE_MARKED : LINK_STORE;
 }

@@ -38,7 +38,13 @@ static void line_serialize(struct serializer *s, struct link_line *line)
 {
     serialize_u64(s, &line->position);
     serialize_u32(s, &line->replay_id);
-    SERIALIZE_FLAGS(s, &line->doubt, &line->is_brief);
+    SERIALIZE_FLAGS(s, &line->doubt, &line->is_brief, &line->is_hashed);
+}
+
+static uint64_t origin_space(uint64_t id_space, const struct message *message, bool is_hashed)
+{
+    return is_hashed ? id_space_hashed(id_space, id_source_of(message))
+                     : provenance_origin_space(id_space, message);
 }
 
 void link_line_encode(struct encoder *out, const struct link_line *line,
@@ -50,10 +56,12 @@ void link_line_encode(struct encoder *out, const struct link_line *line,
     struct link_line own = {
         .position = line->position, .replay_id = line->replay_id, .doubt = line->doubt};
     bool is_relayed = message_provenance(&message, &provenance);
-    own.is_brief = sender->has_met && !is_relayed && message.id >= sender->origins_from;
+    own.is_brief = sender->has_met && !is_relayed && message.id >= sender->origins_from &&
+                   (!sender->is_hashed || sender->centre_hashes);
+    own.is_hashed = own.is_brief && sender->is_hashed;
     bool is_mixed = !own.is_brief && message.id >= sender->origins_from;
     if (!is_relayed && is_mixed)
-        provenance.id_space = provenance_origin_space(provenance.id_space, &message);
+        provenance.id_space = origin_space(provenance.id_space, &message, sender->is_hashed);
     /* Before the restore the site had another link, whose mark the centre cannot use. */
     provenance.maybe_duplicate |= sender->message_space != sender->id_space;
     scratch->length = 0;
@@ -81,17 +89,18 @@ static uint64_t fingerprint_of(const struct link_line *line, struct slice record
                                 line->position ^ (uint64_t)line->replay_id << 40);
 }
 
-/* Does what link_line_encode() has left out. An even id space shows that it is done. */
-static void complete(struct link_line *line)
+/* Does what link_line_encode() has left out. */
+static void complete(struct link_line *line, uint8_t *flags)
 {
     enum { ID_SPACE_OFFSET = 1 }; /* Behind the flags. */
     struct provenance *provenance = &line->provenance;
     struct message published = line->message;
-    if (provenance->via.length != sizeof(uint64_t) || (provenance->id_space & 1) == 0)
+    if (provenance->via.length != sizeof(uint64_t))
         return;
+    *flags = line->doubt; /* The body may be read again. */
     published.id = provenance->id;
     published.received_ms = provenance->received_ms;
-    provenance->id_space = provenance_origin_space(provenance->id_space, &published);
+    provenance->id_space = origin_space(provenance->id_space, &published, line->is_hashed);
     put_u64(serialize_const(line->message.provenance.data + ID_SPACE_OFFSET), provenance->id_space);
     put_u64(serialize_const(provenance->via.data),
             get_u64(provenance->via.data) ^ (uint32_t)provenance->id);
@@ -106,6 +115,7 @@ int link_line_next(struct slice *body, struct link_line *ret_line)
         return ERR_END;
     *ret_line = (struct link_line){0};
     line_serialize(&s, ret_line);
+    size_t flags_end = in.offset;
     serialize_string(&s, &record);
     serialize_rest(&s, body);
     int rc = serializer_result(&s);
@@ -118,7 +128,7 @@ int link_line_next(struct slice *body, struct link_line *ret_line)
     ret_line->code =
         rc != 0 ? rc : provenance_decode(ret_line->message.provenance, &ret_line->provenance);
     if (ret_line->code == 0 && ret_line->is_brief)
-        complete(ret_line);
+        complete(ret_line, serialize_const(in.input.data + flags_end - 1));
     ret_line->fingerprint = fingerprint_of(ret_line, record);
     return 0;
 }

@@ -11,6 +11,7 @@
 #ifndef POSTOFFICE_STORAGE_MODEL_LINK_REQUEST_H
 #define POSTOFFICE_STORAGE_MODEL_LINK_REQUEST_H
 
+#include "id_space.h"
 #include "provenance.h"
 
 #define LINK_CONTENT_TYPE "application/vnd.postoffice.link"
@@ -34,15 +35,18 @@ struct link_head {
     uint64_t next;         /* Without `again`: the site is done with all positions below. */
     uint64_t acknowledged; /* The last position that the centre has taken; 0: not known. */
     uint64_t resent_upto;  /* The site replays the loss that ends here; 0: none. */
+    bool
+        centre_hashes; /* It is not sent: the centre has said that it knows `is_hashed` of lines. */
 };
 
 struct link_line {
     uint64_t position; /* In the site's topic. */
     uint32_t replay_id;
     bool doubt; /* An earlier request with it may have arrived. */
-    /* It has its public id, from which the centre derives the origin id and its place's entry: those
+    /* It has its id space, from which the centre derives the origin id and its place's entry: those
      * do not compress. The encoder sets it. */
     bool is_brief;
+    bool is_hashed; /* It is brief, and its origin id is a hashed public id. */
     /* The rest is set by link_line_next(). */
     int code; /* 0, or why the record cannot be decoded. */
     struct message message;
@@ -63,6 +67,8 @@ struct link_sender {
     struct slice topic;
     uint64_t origins_from; /* The first id that gets an origin id of its own (provenance.h). */
     bool has_met;          /* As in the head: the centre takes brief lines. */
+    bool is_hashed;        /* The message's public id is (id_space.h). */
+    bool centre_hashes;    /* As in the head. */
 };
 /* Appends a line with its position, replay, doubt and message. `scratch` is emptied. */
 void link_line_encode(struct encoder *out, const struct link_line *line,

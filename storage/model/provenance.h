@@ -1,10 +1,9 @@
 /* provenance.h - where a message comes from that has arrived over a link (link_request.h).
  * struct message has it encoded, in `provenance`.
  *
- * Copies of one disk, or of one running machine, give the same public ids to different messages. So
- * a message leaves its cluster with an *origin id*: its public id, with a hash of its time and bytes
- * mixed into the id space. Id spaces are odd and mixed ones even, so the public id can be found
- * again. A message from before FEATURE_LEVEL_ORIGINS keeps its public id: receivers may know it.
+ * A message's *origin id* is its public id where it was published (id_space.h). The exception is one
+ * from FEATURE_LEVEL_ORIGINS, before public ids were hashed: it leaves with a hash of its time and
+ * bytes mixed into the id space. That makes the upper half even, so its public id can be found again.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_PROVENANCE_H
 #define POSTOFFICE_STORAGE_MODEL_PROVENANCE_H
@@ -33,7 +32,7 @@ bool message_provenance(const struct message *message, struct provenance *ret_pr
 /* Returns whether it has, and may be stored twice. */
 bool message_may_be_duplicate(const struct message *message);
 
-/* Returns the upper half of the origin id of a message that was published in this id space. */
+/* Returns the upper half of the origin id of such a message from this id space. */
 uint64_t provenance_origin_space(uint64_t id_space, const struct message *message);
 /* Returns the upper half of the public id that the message had where it was published. */
 uint64_t provenance_public_space(const struct provenance *provenance,

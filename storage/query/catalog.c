@@ -410,6 +410,7 @@ static void apply_level(struct cluster_identity *identity, const struct command_
         identity->origins_from = result->position;
         identity->restored_ms = result->time_ms + 1;
     }
+    identity->id_spaces.hashed_from = result->hashed_from;
     identity->level = (uint32_t)result->id;
 }
 
@@ -431,7 +432,7 @@ void catalog_apply(struct catalog *catalog, const struct applied *applied)
             break;
         memcpy(catalog->identity.cluster_id, applied->init.cluster_id,
                sizeof applied->init.cluster_id);
-        catalog->identity.id_spaces = id_spaces_one(applied->init.id_space);
+        (void)id_spaces_add(&catalog->identity.id_spaces, 1, applied->init.id_space, 1);
         break;
     case COMMAND_LEVEL:
         apply_level(&catalog->identity, result);

@@ -78,7 +78,7 @@ def test_shops_from_one_image_are_all_booked_and_listed(shop, centre, new_node):
     assert stored(centre, SALES) == [1, 2] * 3
     origins = [each["link"] for each in listed(centre, SALES)]
     assert len({each["origin_id"] for each in origins}) == 6
-    assert len({each["public_id"] for each in origins}) == 2
+    assert all(each["public_id"] == each["origin_id"] for each in origins)
     rows = [(each["site"], each["state"], each["stored"]) for each in links(centre, SALES)]
     assert rows == [(f"shop-{number}", "active", 2) for number in range(3)]
 

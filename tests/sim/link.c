@@ -324,8 +324,14 @@ void link_send(struct node *node, const struct delivery_send *send)
                                    .replay_id = send->replay_id,
                                    .doubt = send->doubt,
                                    .message = send->shared->message};
-    const struct link_sender sender = {request->head.id_space, request->head.id_space, send->topic,
-                                       catalog_origins_from(node->catalog), request->head.has_met};
+    const struct link_sender sender = {
+        request->head.id_space,
+        request->head.id_space,
+        send->topic,
+        catalog_origins_from(node->catalog),
+        request->head.has_met,
+        id_is_hashed(&catalog_identity(node->catalog)->id_spaces, line.message.id),
+        request->number % 2 == 0};
     oracle_dispatches(node, send->publisher_id);
     request->sends[request->count++] = *send;
     shared_message_ref(send->shared);

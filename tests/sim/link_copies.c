@@ -211,8 +211,13 @@ static void put_on_line(struct copies *copies, uint32_t number)
 static void send_request(struct copies *copies, uint32_t site, struct route *route)
 {
     const struct disk_and_memory *now = &copies->sites[site].now;
-    const struct link_sender sender = {ID_SPACE, ID_SPACE, slice_text("s"), 0,
-                                       copies->request_count % 2 == 0};
+    const struct link_sender sender = {ID_SPACE,
+                                       ID_SPACE,
+                                       slice_text("s"),
+                                       0,
+                                       copies->request_count % 2 == 0,
+                                       copies->centre.options.seed % 4 != 0,
+                                       copies->request_count % 3 != 0};
     uint32_t most = (uint32_t)dice_between(&copies->dice, 1, LINES_MAX);
     uint32_t left = now->count - route->delivered;
     struct encoder scratch = {0};

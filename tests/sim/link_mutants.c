@@ -62,3 +62,10 @@ uint64_t __wrap_provenance_origin_space(uint64_t id_space, const struct message 
     return mutant_now == MUTANT_LINK_SHARES_IDS ? id_space
                                                 : __real_provenance_origin_space(id_space, message);
 }
+
+uint64_t __real_id_space_hashed(uint64_t space, struct id_source source);
+uint64_t __wrap_id_space_hashed(uint64_t space, struct id_source source);
+uint64_t __wrap_id_space_hashed(uint64_t space, struct id_source source)
+{
+    return mutant_now == MUTANT_LINK_SHARES_IDS ? space : __real_id_space_hashed(space, source);
+}

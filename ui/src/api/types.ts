@@ -1833,6 +1833,8 @@ export interface components {
             skipped: number;
             /** @description The highest position that the link has brought. */
             reached: number;
+            /** @description From feature level 7 on: the centre derives hashed public ids, so lines may leave them out. */
+            hashes?: boolean;
             /** @description From feature level 6 on: a number that a restore changes. */
             centre?: number;
             /** @description After a restore: the first position that the site must replay. */

@@ -104,8 +104,13 @@ static struct link_key key_of(struct centre *centre)
 /* Each digit is a line with that position and payload. Returns false if the request is refused. */
 static bool judge(struct centre *centre, const char *digits, struct encoder *out)
 {
-    const struct link_sender sender = {centre->head.id_space, centre->head.id_space,
-                                       slice_text("s"), UINT64_MAX, false};
+    const struct link_sender sender = {centre->head.id_space,
+                                       centre->head.id_space,
+                                       slice_text("s"),
+                                       UINT64_MAX,
+                                       false,
+                                       false,
+                                       false};
     struct link_line lines[LINES_MAX];
     struct link_arrival arrival = {.head = centre->head,
                                    .lines = lines,
@@ -435,7 +440,8 @@ static void test_a_brief_line_is_the_same_as_a_whole_one(void **state)
     struct link_line read[2];
     (void)state;
     for (int i = 0; i < 2; i++) {
-        link_line_encode(&bodies[i], &line, &(struct link_sender){7, 7, slice_text("s"), 1, i == 1},
+        link_line_encode(&bodies[i], &line,
+                         &(struct link_sender){7, 7, slice_text("s"), 1, i == 1, false, false},
                          &scratch);
         assert_int_equal(link_line_next((struct slice[]){encoder_slice(&bodies[i])}, &read[i]), 0);
         assert_int_equal(read[i].is_brief, i == 1);
@@ -447,6 +453,32 @@ static void test_a_brief_line_is_the_same_as_a_whole_one(void **state)
     encoder_close(&bodies[0]);
     encoder_close(&bodies[1]);
     encoder_close(&scratch);
+}
+
+static void test_a_hashed_id_is_frozen_and_the_same_in_each_form_of_a_line(void **state)
+{
+    const struct link_line line = {
+        .position = 9,
+        .message = {.id = 8, .received_ms = 5, .key = slice_text("k"), .payload = slice_text("1")}};
+    uint64_t fingerprint = 0;
+    (void)state;
+    for (int form = 0; form < 4; form++) {
+        struct encoder body = {0}, scratch = {0};
+        struct link_line read;
+        link_line_encode(
+            &body, &line,
+            &(struct link_sender){7, 7, slice_text("s"), 1, form % 2 == 1, true, form >= 2},
+            &scratch);
+        for (int pass = 0; pass < 2; pass++) {
+            assert_int_equal(link_line_next((struct slice[]){encoder_slice(&body)}, &read), 0);
+            assert_int_equal(read.is_brief, form == 3 && pass == 0);
+            assert_int_equal(read.provenance.id_space, 0x5fbd330f5e44d6cd);
+            assert_true(fingerprint == 0 || fingerprint == read.fingerprint);
+            fingerprint = read.fingerprint;
+        }
+        encoder_close(&body);
+        encoder_close(&scratch);
+    }
 }
 
 /* Another version must read the same bytes, and find the same fingerprint. */
@@ -494,6 +526,7 @@ int main(void)
         TEST(test_marks_go_with_their_topic),
         TEST(test_after_the_repair_of_a_mark_repeats_are_marked),
         TEST(test_a_brief_line_is_the_same_as_a_whole_one),
+        TEST(test_a_hashed_id_is_frozen_and_the_same_in_each_form_of_a_line),
         TEST(test_the_formats_are_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -557,7 +557,7 @@ static uint32_t level_of(struct fixture *fixture)
 }
 
 /* A store begins at the first level, so that an older program can open it until the level is
- * raised; the state's hash says nothing of it. */
+ * raised; the state's hash says nothing of it, but for the first id that is hashed. */
 static void test_feature_level(void **state)
 {
     (void)state;
@@ -567,11 +567,12 @@ static void test_feature_level(void **state)
     assert_int_equal(level_of(&fixture), FEATURE_LEVEL_FIRST);
     assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_FIRST).code, ERR_STALE);
     struct state_hash before = store_state_hash(fixture.store);
-    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).code, 0);
+    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_HASHED_IDS - 1).code, 0);
+    assert_true(state_hash_equal(before, store_state_hash(fixture.store)));
+    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).hashed_from, 1);
     assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).code, ERR_STALE);
     expect_ok(store_commit(fixture.store, &error), &error);
     assert_int_equal(level_of(&fixture), FEATURE_LEVEL_KNOWN);
-    assert_true(state_hash_equal(before, store_state_hash(fixture.store)));
     fixture_reopen(&fixture);
     assert_int_equal(level_of(&fixture), FEATURE_LEVEL_KNOWN);
     fixture_close(&fixture);
