@@ -112,8 +112,8 @@ static bool leader_is_below(const struct request *request, uint32_t level)
     return false;
 }
 
-/* A leader of an older version would ignore If-Match and overwrite. Nor could it read the role
- * subscribe, which a token in this node's file may have. */
+/* A leader of an older version would ignore If-Match and overwrite. Nor could it read a newer
+ * role, which a token in this node's file may have. */
 static bool check_leader(struct request *request)
 {
     struct problem problem = {0};
@@ -126,6 +126,9 @@ static bool check_leader(struct request *request)
     if (request->caller.role == ROLE_SUBSCRIBE && leader_is_below(request, FEATURE_LEVEL_CUSTOMERS))
         problem_from_code(&problem, ERR_CONFLICT, NULL,
                           FEATURE_LEVEL_NEEDED("The role subscribe", 5, "0.4.0"));
+    if (request->caller.role == ROLE_PULL && leader_is_below(request, FEATURE_LEVEL_PULL_ROLE))
+        problem_from_code(&problem, ERR_CONFLICT, NULL,
+                          FEATURE_LEVEL_NEEDED("The role pull", 7, "0.6.0"));
     if (problem.status != 0)
         request_fail(request, &problem);
     return problem.status == 0;

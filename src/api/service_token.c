@@ -171,6 +171,12 @@ void service_token_create(void *context, uint64_t ticket, const struct token *to
                                : FEATURE_LEVEL_NEEDED("The role subscribe", 5, "0.4.0"));
         return;
     }
+    if (token->role == ROLE_PULL &&
+        catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_PULL_ROLE) {
+        service_refuse(service, ticket, service_level_code(service), "role",
+                       FEATURE_LEVEL_NEEDED("The role pull", 7, "0.6.0"));
+        return;
+    }
     if (token->may_cancel &&
         catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_CANCEL) {
         service_refuse(service, ticket, service_level_code(service), "may_cancel",

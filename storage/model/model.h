@@ -469,10 +469,11 @@ static inline bool replay_is_selecting(const struct replay *replay)
     X(ROLE_READ, 2, "read")                                                                        \
     X(ROLE_OPERATE, 3, "operate")                                                                  \
     X(ROLE_ADMIN, 4, "admin")                                                                      \
-    X(ROLE_SUBSCRIBE, 5, "subscribe")
+    X(ROLE_SUBSCRIBE, 5, "subscribe")                                                              \
+    X(ROLE_PULL, 6, "pull")
 enum role { ROLES(ENUM_VALUE) };
-enum { ROLE_LAST = ROLE_SUBSCRIBE };
-#define ROLE_WORDS "publish, subscribe, read, operate or admin"
+enum { ROLE_LAST = ROLE_PULL };
+#define ROLE_WORDS "publish, subscribe, read, operate, admin or pull"
 const char *role_text(enum role role);
 /* Finds a role by its name. Returns false if there is none. */
 bool role_find(struct slice text, enum role *ret_role);

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 import socket
 import threading
 import time
@@ -36,7 +37,7 @@ def admin(orders):
     return orders
 
 
-def token_of(admin, name, role="publish", topics=None):
+def token_of(admin, name, role="pull", topics=None):
     return holder(admin, new_token(admin, name, role, topics))
 
 
@@ -246,6 +247,30 @@ def test_a_token_gets_only_what_names_it_in_its_topics(admin):
     assert admin.delete("/api/tokens/shop").status == 204
     assert shop.post("/api/pull").status == 401
     assert fetch(token_of(admin, "shop", "read", ["other"]))[0]["body"] == '"hidden"'
+
+
+@pytest.mark.parametrize("topics", [None, ["orders"]])
+def test_the_role_pull_can_only_fetch(admin, topics):
+    """Every other route answers it as it answers nobody, with 403 for 401."""
+    shop, nobody = token_of(admin, "shop", topics=topics), holder(admin, None)
+    assert admin.request("PATCH", "/api/topics/orders", {"inbox": "token"}).status == 200
+    admin.publisher("pull://shop/")
+    admin.publish(1)
+    admin.kill()
+    for pattern, methods in admin.start().get("/openapi.json").json()["paths"].items():
+        path = re.sub("{.*?}", "orders", pattern.replace("{id}", "1"))
+        for method in methods.keys() & {"get", "post", "put", "patch", "delete"}:
+            if path != "/api/pull":
+                without, got = (each.request(method.upper(), path) for each in (nobody, shop))
+                assert got.status == {401: 403}.get(without.status, without.status), (method, path)
+    settle(shop, fetch(shop))
+
+
+def test_the_role_pull_needs_feature_level_7(new_node, tmp_path):
+    node = held_node(new_node, tmp_path)
+    node.token = node.post("/api/tokens", {"name": "a", "role": "admin"}).json()["data"]["token"]
+    answer = node.post("/api/tokens", {"name": "shop", "role": "pull"})
+    assert answer.status == 409 and "feature level 7" in answer.errors["role"][0]
 
 
 def test_an_open_poll_gets_nothing_once_its_token_is_revoked(admin):

@@ -2191,7 +2191,7 @@ export interface components {
         TokenCreate: {
             name: string;
             /** @enum {unknown} */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description null: all topics. The role subscribe needs some. */
             topics?: components["schemas"]["TopicName"][] | null;
             /** @description true: a token of role publish may cancel scheduled messages by their key. It needs feature level 6. */
@@ -2208,7 +2208,7 @@ export interface components {
             /** @description Of the token; null: none was shown. */
             name: string | null;
             /** @enum {unknown} */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin" | null;
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | null;
             /** @description null: all topics. */
             topics: components["schemas"]["TopicName"][] | null;
             /**
@@ -2228,7 +2228,7 @@ export interface components {
         Token: {
             name: string;
             /** @enum {unknown} */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description null: all topics. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */
@@ -2254,7 +2254,7 @@ export interface components {
         TokenMade: {
             name: string;
             /** @enum {unknown} */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description null: all topics. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */

@@ -15,6 +15,7 @@ export type Role = NonNullable<Session['role']>
 /** The roles that may do what each role is for. */
 const holders: Record<Role, Role[]> = {
     publish: ['publish', 'operate', 'admin'],
+    pull: ['pull', 'publish', 'subscribe', 'read', 'operate', 'admin'],
     subscribe: ['subscribe', 'operate', 'admin'],
     read: ['subscribe', 'read', 'operate', 'admin'],
     operate: ['operate', 'admin'],
