@@ -120,7 +120,7 @@ static bool is_own_refusal(const struct controller *controller, const struct sam
 {
     return attempt_means(sample->result->attempt, MEANS_REFUSED) &&
            sample->message->past.holds >= (has_limit(controller, sample) ? FREE_REFUSALS : 1) &&
-           controller->success_ms > sample->message->past.refused_ms;
+           controller->taken_ms > sample->message->past.refused_ms;
 }
 
 static bool has_lately_succeeded(const struct controller *controller, const struct sample *sample)
@@ -162,6 +162,7 @@ static void succeed(struct controller *controller, const struct sample *sample)
     struct window_limits limits = window_limits_of(sample->options);
     note_life(controller, sample);
     controller->success_ms = sample->now_ms;
+    controller->taken_ms = sample->message->request.sent_ms;
     if (sample->message->past.holds > 0)
         controller->relented_ms = sample->now_ms;
     if (sample->result->follows && sample->message->ordered)
@@ -282,7 +283,7 @@ enum verdict controller_judge(struct controller *controller,
     const struct sample sample = {
         .options = options, .message = message, .result = result, .now_ms = now_ms};
     if (controller->success_ms > now_ms) /* The clock was set back. */
-        controller->success_ms = controller->relented_ms = now_ms;
+        controller->success_ms = controller->taken_ms = controller->relented_ms = now_ms;
     controller->is_own = is_own_refusal(controller, &sample);
     controller->verdict = judge(controller, &sample, random);
     /* Pub/Sub refuses requests, not messages. And the first refusal in an outage is not a message's. */
@@ -298,7 +299,7 @@ enum verdict controller_judge(struct controller *controller,
 void controller_init(struct controller *controller, const struct circuit *circuit,
                      uint64_t success_ms)
 {
-    *controller = (struct controller){.success_ms = success_ms};
+    *controller = (struct controller){.success_ms = success_ms, .taken_ms = success_ms};
     breaker_init(&controller->breaker, circuit);
 }
 
@@ -319,6 +320,6 @@ void controller_reset(struct controller *controller, uint64_t now_ms)
     breaker_close(&controller->breaker, now_ms);
     pace_forget(&controller->pace);
     controller->window = (struct window){0};
-    controller->success_ms = controller->relented_ms = 0;
+    controller->success_ms = controller->taken_ms = controller->relented_ms = 0;
     controller->request_bytes = 0;
 }

@@ -27,7 +27,7 @@
 enum {
     /* An attempt that got no connection costs the target nothing. */
     RECONNECT_SECONDS_MAX = 15,
-    REFUSED_AGAIN_MS = 250, /* Doubled each time that the message is refused again. */
+    REFUSED_AGAIN_MS = 250, /* Doubled with each refusal, and twice with one of its own. */
     PAUSES_OF_MESSAGE = 3,  /* So many of its own Retry-After hold the whole publisher. */
 };
 
@@ -131,8 +131,8 @@ static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enu
         bool keeps_turn = slot->past.holds == 0 || pipeline->options.ordering == ORDERING_STRICT;
         if (slot->past.tried_ms == 0 || (keeps_turn && !pace_is_free(&controller->pace)))
             return 0; /* The pace decides. */
-        uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS
-                              << (slot->past.holds < 20 ? slot->past.holds : 20);
+        uint32_t doublings = slot->past.holds * (controller->is_own ? 2 : 1);
+        uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS << (doublings < 20 ? doublings : 20);
         uint64_t most_ms = (uint64_t)pipeline->options.retry_seconds * 1000u;
         uint64_t wait_ms = doubled_ms < most_ms ? doubled_ms : most_ms;
         /* Whole seconds would meet the end of a quota each time. */
