@@ -173,7 +173,7 @@ def test_figures_of_members(cluster):
     wait_until(
         lambda: members(new)[cluster.id_of(leader)]["unreachable_since"], "it is missing"
     )
-    assert "cluster remove" in run_program("status", f"--url={new.url}").stdout
+    assert "cluster members" in run_program("status", f"--url={new.url}").stdout
     later = cluster.told_by(new)["leader_since"]
     assert later > since
     assert members(new)[cluster.id_of(leader)]["unreachable_since"] < later
