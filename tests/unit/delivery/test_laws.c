@@ -127,8 +127,9 @@ static void add_trouble(struct run *run, enum kind trouble)
     } else if (trouble == POISON) {
         receiver->poison_percent = (uint32_t)spread(run, 1, 50);
         receiver->rejection = PICK(run, 400, 404, 500, 502);
-        if (run->limit == 0 && run->options.ordering == ORDERING_NONE &&
-            receiver->poison_percent <= 33 && receiver->random % 3 == 0)
+        if (run->limit == 0 && !receiver->says_retry_after &&
+            run->options.ordering == ORDERING_NONE && receiver->poison_percent <= 33 &&
+            receiver->random % 3 == 0)
             receiver->rejection = receiver->refusal == 429 ? 503 : 429;
     } else if (trouble == ONE_POISON) {
         receiver->poison_upto = 1;
