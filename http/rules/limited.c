@@ -25,7 +25,7 @@ bool limited_sees_sources(enum role role)
 void limited_hide_test(enum role role, const struct publisher_options *options,
                        struct attempt *test)
 {
-    if (limited_sees_sources(role) || options->url_is_customers)
+    if (limited_sees_sources(role) || (options->of_customer & CUSTOMER_CONFINED) != 0)
         return;
     test->answer_headers.length = 0;
     if (test->class == ATTEMPT_OK)
@@ -105,6 +105,8 @@ const char *limited_publisher_change(enum role limited, struct slice name,
     if (limited == ROLE_SUBSCRIBE && new->max_in_flight > CUSTOMER_IN_FLIGHT &&
         (old == NULL || new->max_in_flight > old->max_in_flight))
         return "The role subscribe cannot raise max_in_flight above 16.";
+    if (limited == ROLE_SUBSCRIBE && old != NULL && new->of_customer != old->of_customer)
+        return "The role subscribe cannot change of_customer.";
     if (limited != 0 && new->type == PUBLISHER_PUBSUB && old != NULL &&
         !slice_equal(old->target, new->target))
         return "The node's own credentials would be used for another target" NEEDS_UNLIMITED;
@@ -160,11 +162,13 @@ void limited_mark_publisher(enum role limited, uint32_t level, const struct publ
     bool sets_server =
         has_server && (old == NULL || !slice_equal(old->oauth_token_url, new->oauth_token_url));
     if (limited == ROLE_SUBSCRIBE) {
-        new->url_is_customers |= sets_target || sets_server || old->method != new->method;
-        new->is_customers |= sets_target || sets_server || old->body_format != new->body_format;
-    } else if (old == NULL || (!keeps_host(old->target, new->target) &&
-                               !keeps_host(old->oauth_token_url, new->oauth_token_url))) {
-        new->url_is_customers = false;
+        if (sets_target || sets_server || old->method != new->method)
+            new->of_customer |= CUSTOMER_CONFINED;
+        if (sets_target || sets_server || old->body_format != new->body_format)
+            new->of_customer |= CUSTOMER_UNSIGNED;
+    } else if (old != NULL && !keeps_host(old->target, new->target) &&
+               !keeps_host(old->oauth_token_url, new->oauth_token_url)) {
+        new->of_customer &= CUSTOMER_UNSIGNED;
     }
 }
 

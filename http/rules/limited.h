@@ -62,12 +62,8 @@ const char *limited_publisher_change(enum role limited, struct slice name,
 uint32_t limited_publishers_max(enum role limited, const struct topic_options *topic);
 /* Returns whether stored credentials may follow to another path or OAuth grant of their server. */
 bool limited_moves_credentials(enum role limited, enum publisher_type type);
-/* Records in `new` what a customer has chosen:
- *
- *     url_is_customers   the target, method or token URL, until somebody else changes the hosts.
- *                        --target-allow does not apply to them
- *     is_customers       those URLs or the format, at any time. Nothing is signed for the publisher
- *                        with the secret of an inbox */
+/* Sets `of_customer` in `new` by what a customer has chosen. Another caller who changes the hosts of
+ * its URLs ends CUSTOMER_CONFINED. */
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,
                             struct publisher_options *new);
 

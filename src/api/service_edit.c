@@ -378,8 +378,10 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
     if (is_forbidden(edit, limited_publisher_change(edit->author.limited, edit->author.who,
                                                     &publisher->options, options)))
         return false;
-    limited_mark_publisher(edit->author.limited, service_next_level(service), &publisher->options,
-                           options);
+    if (edit->author.limited == ROLE_SUBSCRIBE ||
+        !option_is_in(edit->publisher.given, publisher_option_find("of_customer")))
+        limited_mark_publisher(edit->author.limited, service_next_level(service),
+                               &publisher->options, options);
     field = service_publisher_too_new(service, options, &detail);
     if (field != NULL) {
         refuse(edit, service_level_code(service), field, detail);

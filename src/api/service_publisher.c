@@ -81,10 +81,11 @@ uint32_t service_publisher_faults(void *context, const struct publisher_options 
     if (options->target.length > 0 && options->type == PUBLISHER_PUBSUB)
         add_fault(&list, "target", whole, project_fault(service, options->target));
     else if (options->target.length > 0)
-        add_forbidden(&list, "target", service, options->target, options->url_is_customers);
+        add_forbidden(&list, "target", service, options->target,
+                      (options->of_customer & CUSTOMER_CONFINED) != 0);
     if (options->oauth_token_url.length > 0)
         add_forbidden(&list, "oauth_token_url", service, options->oauth_token_url,
-                      options->url_is_customers);
+                      (options->of_customer & CUSTOMER_CONFINED) != 0);
     publisher_rule_check(options, add_fault, &list);
     return list.count;
 }

@@ -237,13 +237,17 @@ char *definition_key_publisher(const json_t *shown)
     return publisher_key(text_of(shown, "topic"), text_of(shown, "type"), text_of(shown, "target"));
 }
 
-/* The scopes are those of storage/model/publisher_name.h. */
+bool definition_is_named_in_topic(const json_t *shown)
+{
+    const char *whose = text_of(shown, "of_customer");
+    return strcmp(whose, "yes") == 0 || strcmp(whose, "unsigned") == 0;
+}
+
 char *definition_key_name(const json_t *shown)
 {
     char *key;
-    bool is_customers = json_is_true(json_object_get(shown, "customer"));
     if (text_of(shown, "name")[0] == '\0' ||
-        asprintf(&key, "%s/%s", is_customers ? text_of(shown, "topic") : "",
+        asprintf(&key, "%s/%s", definition_is_named_in_topic(shown) ? text_of(shown, "topic") : "",
                  text_of(shown, "name")) < 0)
         return NULL;
     return key;

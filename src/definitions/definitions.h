@@ -62,6 +62,8 @@ void definition_close(struct definition *definition);
 char *definition_key_topic(const json_t *shown);
 char *definition_key_publisher(const json_t *shown);
 char *definition_key_name(const json_t *shown); /* NULL: the publisher has no name. */
+/* Returns whether a publisher's name is unique only in its topic (storage/model/publisher_name.h). */
+bool definition_is_named_in_topic(const json_t *shown);
 
 /* Returns whether Postoffice itself manages the topic, so that files ignore it. */
 bool definition_is_internal(const json_t *topic);

@@ -217,8 +217,11 @@ static void add_options(struct planner *planner, const struct definition *wanted
     json_t *body = json_object();
     json_t *from = json_object();
     json_t *to = json_object();
+    /* Customers set it, so a file that is silent leaves it as it is. */
+    json_t *of_customer = json_object_get(wanted->body, "of_customer");
     for (; *fields != NULL; fields++) {
         if (is_up_to_date(planner, wanted, shown, *fields) ||
+            (strcmp(*fields, "of_customer") == 0 && of_customer == NULL) ||
             (strcmp(*fields, "recovery_enabled") == 0 &&
              is_held(planner, wanted->state, shown, *fields)))
             continue;
@@ -227,6 +230,9 @@ static void add_options(struct planner *planner, const struct definition *wanted
         json_object_set_new(from, *fields, masked(*fields, json_object_get(shown, *fields)));
         json_object_set_new(to, *fields, masked(*fields, json_object_get(wanted->state, *fields)));
     }
+    if (of_customer != NULL &&
+        json_object_get(body, "target") != NULL) /* A new host would change it. */
+        json_object_set(body, "of_customer", of_customer);
     add_credentials(planner, wanted, shown, body);
     if (has_header_values(wanted))
         json_object_set(body, "headers", json_object_get(wanted->body, "headers"));

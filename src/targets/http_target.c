@@ -386,7 +386,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = delivery_timeout_ms(send);
-    request->call.exchange.url_is_customers = send->options->url_is_customers;
+    request->call.exchange.url_is_customers = (send->options->of_customer & CUSTOMER_CONFINED) != 0;
     request->call.exchange.method = send->options->method;
     request->call.exchange.fresh = send->fresh;
     request->call.exchange.closes = false;

@@ -156,7 +156,17 @@ static int record_circuit(struct store *store, uint32_t id, bool was_open, struc
     return rc == 0 ? change_add_history(store, row, error) : rc;
 }
 
-static void write_detail(struct encoder *out, const struct change *change, struct arena *arena)
+/* All members must write the same, and older ones have no name for of_customer. */
+static void list_changes(struct encoder *out, const struct change *change, uint32_t level)
+{
+    struct publisher_options after = change->after.publisher.options;
+    if (level < FEATURE_LEVEL_OF_CUSTOMER)
+        after.of_customer = change->before.publisher.options.of_customer;
+    options_list_changes(out, &publisher_option_table, &change->before.publisher.options, &after);
+}
+
+static void write_detail(struct encoder *out, const struct change *change, uint32_t level,
+                         struct arena *arena)
 {
     const struct change_snapshot *before = &change->before;
     const struct change_snapshot *after = &change->after;
@@ -164,8 +174,7 @@ static void write_detail(struct encoder *out, const struct change *change, struc
     if (action == AUDIT_TOPIC_CHANGE)
         options_list_changes(out, &topic_option_table, &before->topic, &after->topic);
     else if (action == AUDIT_PUBLISHER_CHANGE || action == AUDIT_PUBLISHER_ROTATE)
-        options_list_changes(out, &publisher_option_table, &before->publisher.options,
-                             &after->publisher.options);
+        list_changes(out, change, level);
     else if (action == AUDIT_PUBLISHER_CREATE)
         encoder_bytes(out, publisher_target_shown(&after->publisher.options, arena));
     else if (action == AUDIT_PUBLISHER_PAUSE)
@@ -184,7 +193,7 @@ static int record_history(struct store *store, const struct change *change, stru
     if (row.action == 0 || (row.action == HISTORY_RESUMED && !change->before.publisher.paused))
         return 0;
     struct encoder detail = {0};
-    write_detail(&detail, change, &store->arena);
+    write_detail(&detail, change, store->level, &store->arena);
     row.detail = encoder_slice(&detail);
     row.topic =
         row.action == HISTORY_DELETED ? change->before.topic.name : change->after.topic.name;

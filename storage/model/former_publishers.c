@@ -90,11 +90,12 @@ struct slice former_publishers_add(struct slice list, uint32_t id,
         former_publishers_append(entry.id == id ? &own : &all, entry);
         count += entry.id != id;
     }
-    append_masked(
-        &last, (struct former_publisher){.id = id,
-                                         .type = old->type,
-                                         .name = old->is_customers ? slice_of(NULL, 0) : old->name,
-                                         .target = old->target});
+    append_masked(&last, (struct former_publisher){
+                             .id = id,
+                             .type = old->type,
+                             .name = (old->of_customer & CUSTOMER_UNSIGNED) != 0 ? slice_of(NULL, 0)
+                                                                                 : old->name,
+                             .target = old->target});
     count += append_needed(&all, encoder_slice(&earlier), encoder_slice(&own), end);
     count += append_needed(&all, encoder_slice(&own), encoder_slice(&last), end);
     count += append_needed(&all, encoder_slice(&last), slice_of(NULL, 0), end);

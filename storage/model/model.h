@@ -134,6 +134,14 @@ enum oauth_auth_method {
 /* After a rotation, the old secret still signs for this long. */
 enum { SECRET_OVERLAP_MS = 24 * 3600 * 1000 };
 
+/* What a publisher is denied because a customer has chosen its requests (http/rules/limited.h). */
+enum of_customer {
+    CUSTOMER_NO = 0,
+    CUSTOMER_UNSIGNED = 1 << 0, /* Nothing is signed for it with the secret of an inbox. */
+    CUSTOMER_CONFINED = 1 << 1, /* --target-allow does not apply to its URLs. */
+    CUSTOMER_YES = CUSTOMER_UNSIGNED | CUSTOMER_CONFINED,
+};
+
 struct publisher_options {
     struct slice target;
     bool target_is_secret; /* Its path and query are a credential: publisher_target_shown(). */
@@ -178,9 +186,8 @@ struct publisher_options {
     struct slice oauth_audience;
     enum oauth_auth_method oauth_auth_method;
     struct slice name; /* publisher_name.h; empty: none. */
-    /* What a token of the role subscribe has chosen: http/rules/limited.h. */
-    bool is_customers;
-    bool url_is_customers;
+    enum of_customer of_customer;
+    bool encoded_confined; /* Only publisher_options_serialize() uses it. */
 };
 
 struct publisher {

@@ -184,9 +184,19 @@ void topic_options_serialize(struct serializer *s, struct topic_options *options
 DEFINE_ENCODER(topic_options_encode, struct topic_options, topic_options_serialize)
 DEFINE_DECODER(topic_options_decode, struct topic_options, topic_options_serialize)
 
+/* The two bits of of_customer have a field each, as FEATURE_LEVEL_CUSTOMER_URLS defines them. */
 void publisher_options_serialize(struct serializer *s, struct publisher_options *options)
 {
-    options_serialize(s, &publisher_option_table, options);
+    struct publisher_options fields = *options;
+    fields.encoded_confined = (options->of_customer & CUSTOMER_CONFINED) != 0;
+    fields.of_customer &= CUSTOMER_UNSIGNED;
+    options_serialize(s, &publisher_option_table, &fields);
+    if (s->in == NULL)
+        return;
+    serialize_check(s, fields.of_customer <= CUSTOMER_UNSIGNED);
+    *options = fields;
+    options->of_customer |= fields.encoded_confined ? CUSTOMER_CONFINED : CUSTOMER_NO;
+    options->encoded_confined = false;
 }
 DEFINE_ENCODER(publisher_options_encode, struct publisher_options, publisher_options_serialize)
 DEFINE_DECODER(publisher_options_decode, struct publisher_options, publisher_options_serialize)

@@ -169,8 +169,9 @@ extern const struct option_table publisher_option_table;
            .traits = OPTION_HTTP_ONLY, LEVEL("dead_statuses", 5, "0.4.0")) \
     OPTION(37, target_is_secret, "target_is_secret", OPTION_BOOLEAN, \
            .traits = OPTION_HTTP_ONLY, LEVEL("target_is_secret", 5, "0.4.0")) \
-    INTERNAL(38, is_customers, OPTION_BOOLEAN, .level = 6) \
-    INTERNAL(39, url_is_customers, OPTION_BOOLEAN, .level = 6) \
+    OPTION(38, of_customer, "of_customer", CHOICE("no", "unsigned", "confined", "yes"), \
+           .traits = OPTION_HTTP_ONLY, LEVEL("of_customer", 6, "0.5.0")) \
+    INTERNAL(39, encoded_confined, OPTION_BOOLEAN, .level = 6) \
     OPTION(40, method, "method", CHOICE("POST", "PUT", "PATCH"), \
            .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("Any method but POST", 6, "0.5.0")) \
     OPTION(41, name, "name", OPTION_PUBLISHER_NAME, LEVEL("A publisher's name", 7, "0.6.0"))

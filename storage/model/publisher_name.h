@@ -16,7 +16,7 @@ bool publisher_name_is_valid(struct slice name);
 static inline uint32_t publisher_name_scope(uint32_t topic_id,
                                             const struct publisher_options *options)
 {
-    return options->is_customers ? topic_id : 0;
+    return (options->of_customer & CUSTOMER_UNSIGNED) != 0 ? topic_id : 0;
 }
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/setting_text.h"
 #include "client.h"
 #include "path.h"
+#include "src/definitions/definitions.h"
 
 #include <stdio.h>
 
@@ -20,13 +21,13 @@ static const json_t *choose(const json_t *rows)
     size_t i;
     json_array_foreach(rows, i, row)
     {
-        if (json_array_size(rows) == 1 || !json_is_true(json_object_get(row, "customer")))
+        if (json_array_size(rows) == 1 || !definition_is_named_in_topic(row))
             own = row;
     }
     json_array_foreach(rows, i, row)
     {
         if (row != own &&
-            (!json_is_true(json_object_get(row, "customer")) ||
+            (!definition_is_named_in_topic(row) ||
              json_equal(json_object_get(row, "topic"), json_object_get(own, "topic"))))
             return NULL;
     }

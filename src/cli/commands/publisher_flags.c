@@ -105,6 +105,13 @@ const struct flag publisher_flags[] = {
      .place = PLACE_BODY,
      .help = "the body of a request: payload, payload_with_attributes, cloudevents, envelope, or "
              "original for what an inbox has received (default: payload)"},
+    {.name = "of-customer",
+     .since = 6,
+     .kind = FLAG_CHOICE,
+     .value = "no|unsigned|confined|yes",
+     .place = PLACE_BODY,
+     .help = "yes: a customer has chosen the URL, so --target-allow does not apply (confined), and "
+             "no inbox signs for it (unsigned) (default: no)"},
     {.name = "method",
      .since = 5,
      .kind = FLAG_CHOICE,

@@ -266,7 +266,8 @@ static struct slice content_type_of(const struct delivery_send *send)
 static bool signs_as_sender(const struct delivery_send *send)
 {
     return send->inbox != NULL && is_original(send) && !send->test &&
-           !send->options->is_customers && send->shared->message.provenance.length == 0;
+           (send->options->of_customer & CUSTOMER_UNSIGNED) == 0 &&
+           send->shared->message.provenance.length == 0;
 }
 
 static bool is_replaced(const struct outgoing *outgoing, struct slice name)

@@ -210,7 +210,7 @@ static void begin_fetch(struct oauth_token *token, bool plain)
     token_call_open(&fetch->call, parts->calls, parts->rules, parts->resolver, on_answer);
     http_exchange_set_certificate(&fetch->call.call.exchange, options->client_certificate,
                                   options->client_key);
-    fetch->call.call.exchange.url_is_customers = options->url_is_customers;
+    fetch->call.call.exchange.url_is_customers = (options->of_customer & CUSTOMER_CONFINED) != 0;
     token_call_begin(&fetch->call, HTTP_POST, options->oauth_token_url,
                      encoder_slice(&fetch->request.form), headers,
                      options->timeout_seconds * 1000u);
@@ -290,7 +290,7 @@ static struct oauth_token *take(struct oauth_tokens *tokens, uint32_t publisher_
     }
     if (!same_credentials(&token->options, options))
         set_options(token, options);
-    token->options.url_is_customers = options->url_is_customers;
+    token->options.of_customer = options->of_customer;
     token->options.timeout_seconds = options->timeout_seconds;
     return token;
 }

@@ -1444,6 +1444,11 @@ export interface components {
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
             dead_statuses?: number[] | null;
+            /**
+             * @description confined: --target-allow does not apply to its URLs. unsigned: nothing is signed for it with an inbox's secret. yes: both. Changes by the role subscribe set it, and that role cannot choose it. Default: no.
+             * @enum {unknown}
+             */
+            of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
             /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
@@ -1535,6 +1540,11 @@ export interface components {
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
             dead_statuses?: number[] | null;
+            /**
+             * @description confined: --target-allow does not apply to its URLs. unsigned: nothing is signed for it with an inbox's secret. yes: both. Changes by the role subscribe set it, and that role cannot choose it. Default: no.
+             * @enum {unknown}
+             */
+            of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
             /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
@@ -1659,6 +1669,8 @@ export interface components {
             success_statuses: number[];
             dead_statuses: number[];
             target_is_secret: boolean;
+            /** @enum {unknown} */
+            of_customer: "no" | "unsigned" | "confined" | "yes";
             /** @enum {unknown} */
             ordering: "none" | "key" | "strict";
             /** @enum {unknown} */

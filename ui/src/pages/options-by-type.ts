@@ -8,7 +8,7 @@ const httpOnly = ['method', 'success_statuses', 'dead_statuses']
 
 const lacks: Record<string, string[]> = {
     http: ['chunk_size'],
-    pubsub: [...forPosting, ...httpOnly],
+    pubsub: ['of_customer', ...forPosting, ...httpOnly],
     postoffice: ['ordering', 'max_in_flight', 'guarantee', 'body_format', ...httpOnly],
 }
 

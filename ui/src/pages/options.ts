@@ -179,6 +179,18 @@ export const publisherOptions: Option[] = [
         example: '{"attributes": {"kind": ["created", "paid"]}}',
     },
     {
+        name: 'of_customer',
+        label: 'A customer’s',
+        hint: 'A customer’s publisher cannot reach your own services, and gets nothing signed with the secret of an inbox.',
+        kind: 'choice',
+        choices: [
+            ['no', 'No'],
+            ['yes', 'Yes'],
+            ['confined', 'Only keep it from your own services'],
+            ['unsigned', 'Only sign nothing for it'],
+        ],
+    },
+    {
         name: 'method',
         label: 'Method',
         kind: 'choice',

@@ -15,7 +15,7 @@ import { session, signIn } from '../state/session.ts'
 
 const roles: [Token['role'], string][] = [
     ['publish', 'publish: may publish messages, nothing else'],
-    ['pull', 'pull: may fetch the requests of publishers that name it, nothing else'],
+    ['pull', 'pull: may fetch the requests of its pull:// targets, nothing else'],
     ['subscribe', 'subscribe: a customer, who may see some topics and manage their HTTP publishers'],
     ['read', 'read: may see everything but tokens and audit'],
     ['operate', 'operate: may also change topics and publishers, send and discard'],

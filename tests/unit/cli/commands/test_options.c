@@ -55,6 +55,8 @@ static void test_rows_are_stored_and_in_the_history(void **state)
                                                        : sizeof(uint32_t);
         expect(option->tag == ++tag, option, "the next tag");
         expect(option->size == size, option, "a member of its type");
+        if (option->offset == offsetof(struct publisher_options, encoded_confined))
+            continue; /* The sample of of_customer has it. */
         publisher_options_init(&before);
         if (option_owner(option) != NULL)
             set_sample(option_owner(option), &before);

@@ -1,0 +1,123 @@
+"""The option of_customer: who sets it, and that it outlasts export, apply and an upgrade."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from link_line import copy_disk
+from node import BINARY, environment, run_program, wait_until
+from test_customers import limited, new_token, patch
+from test_feature_level import level, wait_level
+from test_released import FOLDER, needs_released
+
+CHANGES = {
+    "no": {"description": "mine"},
+    "unsigned": {"body_format": "envelope"},
+    "confined": {"method": "PUT"},
+    "yes": {"target": "http://127.0.0.1:9/moved"},
+}
+
+
+def change_as_customer(node):
+    """Leaves a publisher with each value, and returns the customer."""
+    node.topic()
+    node.token = new_token(node, "admin", "admin")
+    customer = limited(node, "orders")
+    for value, change in CHANGES.items():
+        made = node.publisher(f"http://127.0.0.1:9/{value}")
+        assert patch(customer, made["id"], **change).status == 200
+    return customer
+
+
+def values(node):
+    listed = sorted(node.get("/api/publishers").json()["data"], key=lambda each: each["id"])
+    return [each["of_customer"] for each in listed]
+
+
+def command(node, *arguments):
+    done = run_program(*arguments, f"--url={node.url}", env={"POSTOFFICE_TOKEN": node.token})
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+@pytest.mark.sanitize
+def test_it_outlasts_export_and_apply_and_a_file_without_it(node, tmp_path):
+    wait_level(node)
+    customer, file = change_as_customer(node), tmp_path / "definitions.json"
+    file.write_text(command(node, "export"))
+    for number in range(len(CHANGES)):
+        assert customer.delete(f"/api/publishers/{number + 1}").status == 204
+    command(node, "apply", file)
+    assert values(node) == list(CHANGES)
+    older = json.loads(file.read_text())
+    for each in older["publishers"]:
+        each.pop("of_customer", None)
+    file.write_text(json.dumps(older))
+    command(node, "apply", file)
+    node.kill()
+    assert values(node.start()) == list(CHANGES)
+
+
+def test_only_the_vendor_chooses_it(node):
+    wait_level(node)
+    customer = change_as_customer(node)
+    assert customer.publisher("http://127.0.0.1:9/own", of_customer="no")["of_customer"] == "yes"
+    for value in ("no", "unsigned", None):
+        assert patch(customer, 4, of_customer=value).status == 403
+    assert patch(customer, 1, of_customer="no", target="http://127.0.0.1:9/a").status == 200
+    assert patch(node, 2, of_customer="no").status == 200
+    assert patch(node, 4, of_customer="yes", target="http://127.0.0.2:9/a").status == 200
+    assert patch(node, 5, target="http://127.0.0.2:9/b").status == 200
+    assert values(node) == ["yes", "no", "confined", "yes", "unsigned"]
+
+
+def test_equal_names_of_customers_outlast_export_and_apply(node, tmp_path):
+    wait_level(node)
+    node.token = new_token(node, "admin", "admin")
+    for topic, whose in (("ann", "yes"), ("own", "no"), ("bob", "yes")):
+        node.topic(topic)
+        node.publisher("http://127.0.0.1:9/", topic, name="crm", of_customer=whose)
+    assert patch(node, 1, of_customer="no").status in (400, 409)
+    (tmp_path / "file").write_text(command(node, "export"))
+    assert node.delete("/api/publishers/3").status == 204
+    command(node, "apply", tmp_path / "file")
+    assert [each["name"] for each in node.get("/api/publishers").json()["data"]] == ["crm"] * 3
+    assert json.loads(command(node, "publisher", "show", "crm", "--json"))["data"]["id"] == 2
+
+
+def test_an_export_on_a_terminal_escapes_what_a_customer_has_written(node):
+    node.topic()
+    text = "a\u009b2J\u202eb"
+    node.publisher("http://127.0.0.1:9/", description=text)
+    reader, writer = os.openpty()
+    with open(reader, "rb", 0) as screen, open(writer, "wb") as terminal:
+        export = [BINARY, "export", f"--url={node.url}"]
+        subprocess.run(export, stdout=terminal, env=environment(), check=True)
+        shown = b""
+        while not shown.endswith(b"\n}\r\n"):
+            shown += screen.readline()
+    assert shown.isascii() and json.loads(shown)["publishers"][0]["description"] == text
+
+
+@needs_released
+@pytest.mark.own_suite
+def test_at_level_6_it_is_stored_and_logged_as_0_5_0_does_it(new_node):
+    old, new = new_node(start=False), new_node(start=False)
+    old.binary = Path(f"{FOLDER}/0.5.0/postoffice")
+    old.start()
+    wait_until(lambda: level(old) == 6, "the level is up")
+    old.topic("postoffice.hold-level")
+    assert old.stop() == 0
+    copy_disk(old.directory, new.directory)
+    details = []
+    for node in (old, new):
+        change_as_customer(node.start())
+        assert node.stop() == 0
+    old.binary, new.binary = BINARY, old.binary
+    for node in (old, new):
+        rows = node.start().get("/api/history").json()["data"]
+        details.append([each["detail"] for each in rows])
+    assert details[0] == details[1] and values(old) == list(CHANGES)
