@@ -315,7 +315,7 @@ struct delivery {
     bool ordered;
     uint32_t attempts;    /* Attempts that count. */
     uint32_t budget_from; /* Those before the last manual retry. */
-    uint32_t holds;       /* Refusals in a row while other messages arrived. */
+    uint32_t holds;       /* Refusals in a row. */
     uint32_t replay_id;   /* The replay that sends it again; 0: none. */
     uint64_t since_ms;    /* Time of the last state change; 0: unknown. */
     uint64_t processed_ms;
