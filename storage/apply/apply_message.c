@@ -43,14 +43,16 @@ static int gather_all(struct store *store, struct slice records, uint32_t count,
 
 /* Returns the topic whose limit the messages do not fit, or NULL. All messages of a command belong
  * to one topic, so that all its bytes count. */
-static struct topic_state *full_topic(struct store *store, size_t first, size_t bytes)
+static struct topic_state *full_topic(struct store *store, size_t first, size_t bytes,
+                                      const struct topic_state *except)
 {
     const struct gathered *gathered = &store->gathered;
     uint32_t seen = 0;
     for (size_t i = first; i < gathered->count; i++) {
         uint32_t id = gathered->notes[i].topic_id;
         struct topic_state *topic = id == seen ? NULL : machine_topic(store, id);
-        if (topic != NULL && topic->bytes_max != 0 && topic->row.bytes + bytes > topic->bytes_max)
+        if (topic != NULL && topic != except && topic->bytes_max != 0 &&
+            topic->row.bytes + bytes > topic->bytes_max)
             return topic;
         seen = id;
     }
@@ -115,7 +117,7 @@ static int take(struct store *store, const struct command *command, struct comma
     rc = gather_all(store, records, count, &result->code, error);
     if (rc != 0)
         return rc;
-    struct topic_state *full = result->code == 0 ? full_topic(store, before, bytes) : NULL;
+    struct topic_state *full = result->code == 0 ? full_topic(store, before, bytes, NULL) : NULL;
     if (full != NULL && full->when_full != WHEN_FULL_REFUSE) {
         /* Making room writes what was gathered, which must not include these. */
         gathered->count = before;
@@ -125,7 +127,7 @@ static int take(struct store *store, const struct command *command, struct comma
             rc = gather_all(store, records, count, &result->code, error);
         if (rc != 0)
             return rc;
-        full = full_topic(store, before, bytes);
+        full = full_topic(store, before, bytes, result->filled ? full : NULL);
     }
     if (full != NULL) {
         result->code = ERR_NO_SPACE;

@@ -33,6 +33,17 @@ static int carry_out(struct store *store, struct topic_state *topic, const struc
     return rc == 0 && room->count > 0 ? change_add_expired(store, topic, room->count, error) : rc;
 }
 
+/* Returns whether a request is taken although its plan is too small: only time was lacking, so the
+ * background will remove the rest. A backlog does not count, because nothing may lie behind it. */
+static bool gets_room_later(const struct store *store, const struct topic_state *topic,
+                            const struct room *room)
+{
+    return store->level >= FEATURE_LEVEL_ROOM_LATER && room->unfinished &&
+           topic->removable_index == store->entry_index &&
+           topic->row.scheduled_bytes + room->request_bytes <= topic->bytes_max &&
+           (topic->row.bytes + room->request_bytes) / 2 < topic->bytes_max;
+}
+
 /* Completes the plan, and carries it out unless it is too small for its request. */
 static int make(struct store *store, struct topic_state *topic, struct room *room,
                 struct command_result *result, struct error *error)
@@ -54,7 +65,13 @@ static int make(struct store *store, struct topic_state *topic, struct room *roo
         ranges_add_upto(&topic->row.needed, room->swept_upto);
         machine_touch_topic(store, topic);
     }
-    if (rc == 0 && (room->purpose != ROOM_REQUEST || room_suffices(room)))
+    if (room->work >= ROOM_TELLING_WORK) {
+        bool more =
+            room->unfinished && room->swept_count > 0 && room->skipped_work < room->work / 2;
+        topic->removable_index = more ? store->entry_index : 0;
+    }
+    if (rc == 0 && (room->purpose != ROOM_REQUEST || room_suffices(room) ||
+                    gets_room_later(store, topic, room)))
         rc = carry_out(store, topic, room, result, error);
     else
         for (uint32_t i = 0; i < room->swept_count; i++)
@@ -79,7 +96,8 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
     } else {
         rc = make(store, topic, &room, result, error);
     }
-    result->filled = topic->row.bytes + bytes <= topic->bytes_max;
+    result->filled =
+        topic->row.bytes + bytes <= topic->bytes_max || gets_room_later(store, topic, &room);
     if (room.unfinished && !result->filled)
         result->room_bytes = (uint32_t)bytes;
     return rc;

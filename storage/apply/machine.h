@@ -40,7 +40,8 @@ struct topic_state {
     bool flows;     /* It is in the store's `flowing`. */
     bool uncounted; /* It is in the tally's `topics`. */
     uint64_t counted_messages;
-    uint64_t overdue_index; /* The last entry that found too many due messages to release all. */
+    uint64_t overdue_index;   /* The last entry that found too many due messages to release all. */
+    uint64_t removable_index; /* The last entry that found too many removable ones to remove all. */
     /* Positions allotted by the current entry. */
     struct log_pair *fresh;
     uint32_t fresh_count;

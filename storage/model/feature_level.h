@@ -38,7 +38,9 @@
  *                     former targets, and an answer's headers in attempts; asking the leader for its index
  *     7      0.6.0    names of publishers; former publishers, and new ones that follow them;
  *                     a retry at all publishers that leaves discarded deliveries alone;
- *                     hashed public ids (id_space.h); the role pull; of_customer in the audit
+ *                     hashed public ids (id_space.h); the role pull; of_customer in the audit;
+ *                     requests whose room is made afterwards; a window of idempotency keys,
+ *                     and a limit of them that grows with the disk
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -107,6 +109,8 @@ enum {
     FEATURE_LEVEL_HASHED_IDS = 7,
     FEATURE_LEVEL_PULL_ROLE = 7,
     FEATURE_LEVEL_OF_CUSTOMER = 7,
+    FEATURE_LEVEL_ROOM_LATER = 7,
+    FEATURE_LEVEL_MANY_KEYS = 7,
     FEATURE_LEVEL_KNOWN = 7, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

@@ -23,6 +23,8 @@ enum {
     ROOM_REQUEST_BYTES_PER_WORK = 8,
     /* A sweep gives up after this work on needed messages. The next one continues there. */
     ROOM_SKIPPED_WORK = ROOM_ENTRY_WORK / 2,
+    /* A plan with less work has seen too little to tell settled messages from a backlog. */
+    ROOM_TELLING_WORK = ROOM_ENTRY_WORK / 100,
 };
 
 enum room_purpose {

@@ -13,6 +13,7 @@ enum { NOW = 1000, SIZE = MESSAGE_HEADER_SIZE + sizeof WANTED - 1 };
 
 static struct fixture fixture;
 static struct encoder entry;
+static uint32_t feature_level = FEATURE_LEVEL_KNOWN;
 
 static struct command_result apply(void)
 {
@@ -25,7 +26,7 @@ static struct command_result apply(void)
 static void begin(enum when_full when_full, uint64_t messages, unsigned publishers,
                   const char *filter)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
+    const struct command_level level = {.level = feature_level, .version = slice_text("0")};
     struct topic_options options = fixture_topic("t");
     options.max_backlog_bytes = messages * SIZE;
     options.when_full = when_full;
@@ -48,6 +49,7 @@ static int end(void **state)
     (void)state;
     fixture_close(&fixture);
     encoder_close(&entry);
+    feature_level = FEATURE_LEVEL_KNOWN;
     return 0;
 }
 
@@ -161,6 +163,7 @@ static void test_a_backlog_at_many_publishers_is_dropped_at_once(void **state)
 static void test_too_much_work_is_left_to_the_background(void **state)
 {
     (void)state;
+    feature_level = FEATURE_LEVEL_ROOM;
     begin(WHEN_FULL_FORGET_SETTLED, 2000, 200, FILTER);
     publish(2000, EXCLUDED);
     struct command_result result = publish(1000, WANTED);
@@ -176,6 +179,7 @@ static void test_the_requests_of_an_entry_share_its_work(void **state)
 {
     enum { PUBLISHERS = 200, MESSAGES = 2000 };
     (void)state;
+    feature_level = FEATURE_LEVEL_ROOM;
     begin(WHEN_FULL_FORGET_SETTLED, MESSAGES, PUBLISHERS, FILTER);
     publish(MESSAGES, EXCLUDED);
     for (int i = 0; i < MESSAGES; i++)
@@ -183,6 +187,57 @@ static void test_the_requests_of_an_entry_share_its_work(void **state)
     assert_int_equal(apply().room_bytes, SIZE);
     uint64_t taken = publish(1, WANTED).id - MESSAGES;
     assert_in_range(taken * PUBLISHERS, ROOM_ENTRY_WORK / 2, ROOM_ENTRY_WORK);
+}
+
+/* An entry has bulks and lone messages, up to the limit in all. */
+static void test_a_topic_of_settled_messages_takes_every_request(void **state)
+{
+    enum { PUBLISHERS = 200, LIMIT = 1500 };
+    uint64_t seed = random_seed(1);
+    for (int drops = 0; drops < 2; drops++) {
+        if (drops)
+            end(state);
+        begin(drops ? WHEN_FULL_DROP_OLDEST : WHEN_FULL_FORGET_SETTLED, LIMIT, PUBLISHERS, FILTER);
+        publish(LIMIT, EXCLUDED);
+        for (int round = 0; round < 3; round++) {
+            uint32_t count;
+            uint64_t all = kept();
+            for (uint32_t left = LIMIT - 1; left > 0; left -= count, all += count) {
+                count = 1 + random_below(&seed, 2) * random_below(&seed, left);
+                encode_messages(&entry, NOW, 1, count, EXCLUDED);
+            }
+            const struct command_result *results = fixture_apply(&fixture, &entry, &count);
+            for (uint32_t i = 0; i < count; i++)
+                assert_true(results[i].code == 0 && results[i].dropped == 0);
+            assert_true(results[count - 1].filled);
+            assert_in_range((all - kept()) * PUBLISHERS, 1, ROOM_ENTRY_WORK * 5 / 4);
+            assert_int_equal(publish(1, EXCLUDED).code, 0);
+            while (step(0).count > 0)
+                continue;
+            assert_in_range(kept(), 1, LIMIT);
+        }
+    }
+}
+
+static void test_bulks_that_outrun_the_background_end_at_twice_the_limit(void **state)
+{
+    (void)state;
+    begin(WHEN_FULL_FORGET_SETTLED, 2000, 200, FILTER);
+    while (publish(1500, EXCLUDED).code == 0)
+        assert_in_range(kept(), 1500, 4000);
+    assert_true(kept() > 2000);
+}
+
+static void test_a_backlog_that_is_too_long_to_examine_keeps_the_limit(void **state)
+{
+    (void)state;
+    begin(WHEN_FULL_FORGET_SETTLED, 60000, 1, FILTER);
+    publish(5, EXCLUDED);
+    publish(59995, WANTED);
+    for (int i = 0; i < 5; i++)
+        encode_messages(&entry, NOW, 1, 10, WANTED);
+    assert_int_equal(apply().code, ERR_NO_SPACE);
+    assert_int_equal(kept(), 60000);
 }
 
 /* Returns how much is kept of a long answer to a new message. It looks only at every hundredth, because that commits. */
@@ -256,6 +311,10 @@ int main(void)
         cmocka_unit_test_teardown(test_a_backlog_at_many_publishers_is_dropped_at_once, end),
         cmocka_unit_test_teardown(test_too_much_work_is_left_to_the_background, end),
         cmocka_unit_test_teardown(test_the_requests_of_an_entry_share_its_work, end),
+        cmocka_unit_test_teardown(test_a_topic_of_settled_messages_takes_every_request, end),
+        cmocka_unit_test_teardown(test_bulks_that_outrun_the_background_end_at_twice_the_limit,
+                                  end),
+        cmocka_unit_test_teardown(test_a_backlog_that_is_too_long_to_examine_keeps_the_limit, end),
         cmocka_unit_test_teardown(test_answers_have_a_bound_of_their_own, end),
         cmocka_unit_test(test_ranges_are_part_of_the_true_set),
     };
