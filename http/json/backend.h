@@ -652,6 +652,10 @@ struct backend {
     /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*member_remove)(void *context, uint64_t ticket, uint32_t node_id);
 
+    /* Returns whether this node leads, and has applied all that earlier leaders acknowledged. */
+    bool (*leads)(void *context);
+    /* Returns whether this node has no state yet, as while it is rebuilt. */
+    bool (*is_empty)(void *context);
     /* Returns whether another node leads, so that requests for the leader must be forwarded. */
     bool (*must_forward)(void *context);
     /* Forwards an encoded request (http/server/forward.h), and sets `forwarded`. Errors: ERR_UNAVAILABLE

@@ -49,12 +49,30 @@ static bool read_query(struct request *request, const struct route *route)
     return false;
 }
 
+/* Ends as an operation does that finds no leader: the request waits for one, or gets 503. */
+static void wait_for_leader(struct request *request)
+{
+    const struct backend_result result = {.ticket = request_wait(request, NULL),
+                                          .code = ERR_UNAVAILABLE,
+                                          .detail = "no leader is known yet"};
+    http_server_done(request->server, &result);
+}
+
+/* Clients do not repeat a 404 or a 409, so no handler may judge by a state that is missing. */
 static void call_handler(struct request *request)
 {
-    if (request_needs_leader(request) && forward_is_needed(request))
+    const struct backend *backend = request_backend(request);
+    bool names_subject = request->route->right != RIGHT_NONE && request->parameter.length > 0;
+    if (!request_needs_leader(request)) {
+        if (!names_subject || !request_refuse_if_empty(request))
+            identity_confine(request);
+    } else if (forward_is_needed(request)) {
         forward_send(request);
-    else
+    } else if (backend->leads == NULL || backend->leads(backend->context)) {
         identity_confine(request);
+    } else {
+        wait_for_leader(request);
+    }
 }
 
 /* Keeps what the checks have allocated, because the handler may run several times. */

@@ -96,7 +96,8 @@ static const char *find_caller(const struct request *request, struct arena *aren
 /* The token may be newer than this node's state. */
 static bool wait_for_token(struct request *request, const char *fault)
 {
-    return (fault == unknown_token || fault == ended_session) && park_until_current(request);
+    return (fault == unknown_token || fault == ended_session) &&
+           (park_until_current(request) || request_refuse_if_empty(request));
 }
 
 enum identity_found identity_find(struct request *request, struct backend_caller *ret_caller)

@@ -269,6 +269,17 @@ bool request_needs_leader(const struct request *request)
            request->consistency != BACKEND_LOCAL;
 }
 
+bool request_refuse_if_empty(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    const struct backend_result refusal = {
+        .code = ERR_UNAVAILABLE, .detail = "This node has no state yet: ask another one."};
+    if (backend->is_empty == NULL || !backend->is_empty(backend->context))
+        return false;
+    request_fail_result(request, &refusal);
+    return true;
+}
+
 bool request_is_current(const struct request *request)
 {
     const struct backend *backend = request_backend(request);

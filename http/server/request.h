@@ -115,6 +115,9 @@ bool request_find_header(const struct request *request, const char *name, struct
 /* Returns whether only the leader can answer the request. */
 bool request_needs_leader(const struct request *request);
 
+/* Answers 503 and returns true if this node has no state yet, and so cannot tell what exists. */
+bool request_refuse_if_empty(struct request *request);
+
 /* Returns whether this node has applied all that was acknowledged before the request came. */
 bool request_is_current(const struct request *request);
 

@@ -8,6 +8,18 @@
 
 /* ---- Other nodes ---- */
 
+static bool leads(void *context)
+{
+    struct service *service = context;
+    return proposer_check(service->parts.proposer, 0) != ERR_NOT_LEADER;
+}
+
+static bool is_empty(void *context)
+{
+    struct service *service = context;
+    return catalog_applied_index(service->parts.catalog) == 0 && !leads(service);
+}
+
 static bool must_forward(void *context)
 {
     struct service *service = context;
@@ -57,6 +69,7 @@ struct service *service_new(const struct service_parts *parts)
     service->started_ms = clock_wall_ms();
     TAILQ_INIT(&service->edits);
     pull_target_attach_api(parts->pull, service_on_polled, service);
+    service_watch_keys(service);
     return service;
 }
 
@@ -146,6 +159,8 @@ struct backend service_backend(struct service *service)
         .transfer = service_transfer,
         .member_add = service_member_add,
         .member_remove = service_member_remove,
+        .leads = leads,
+        .is_empty = is_empty,
         .must_forward = must_forward,
         .forward = forward,
         .is_current = is_current,
