@@ -272,6 +272,11 @@ enum {
     /* For so many of those, one hint may wait in memory: 33,000 in all. More would share more
      * pages, but a start reads twice their number of rows. */
     BOUND_IDEMPOTENCY_KEYS_A_HINT = 300,
+    /* Without that setting the limit grows with the disk up to this, of which a day of 1,000 a
+     * second is less than the 80 % that are warned of. */
+    BOUND_IDEMPOTENCY_KEYS_GROWN = 120 * 1000 * 1000,
+    /* Hints that wait while a repair makes them all again: up to 128 MiB. */
+    BOUND_REBUILT_HINTS = 3500 * 1000,
     BOUND_ATTRIBUTES = 100,
     BOUND_ATTRIBUTE_NAME = 256,
     BOUND_ATTRIBUTE_VALUE = 1024,

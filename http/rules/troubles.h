@@ -29,6 +29,7 @@
     X(TROUBLE_MEMBER_FAULTY, "member_faulty", "warning", "status")                                 \
     X(TROUBLE_MEMBER_BEHIND, "member_behind", "warning", "status")                                 \
     X(TROUBLE_DISK_LOW, "disk_low", "warning", "status")                                           \
+    X(TROUBLE_KEYS_LOW, "keys_low", "warning", "status")                                           \
     X(TROUBLE_TOPIC_NEARLY_FULL, "topic_nearly_full", "warning", "topic list")                     \
     X(TROUBLE_RECOVERY, "recovery_fails", "warning", "topic list --json")                          \
     X(TROUBLE_SITE_LOSS, "site_loss", "warning", "link list --troubled")                           \

@@ -66,6 +66,8 @@ struct service_parts {
     const struct disk_watch *disk_watch;
     const struct level_raise *level_raise;
     uint64_t topic_bytes_max; /* --topic-max-bytes */
+    bool keys_limit_grows;    /* --max-idempotency-keys is not set. */
+    uint32_t keys_window_ms;  /* --idempotency-window */
     const char *url;          /* This node's API. */
 };
 

@@ -64,6 +64,10 @@ struct service {
         bool used;           /* A command with a key was applied since the keys were counted. */
         uint64_t used_after; /* The entry before the last with a key. */
         bool reading;
+        uint64_t count;
+        uint64_t bytes;
+        uint64_t read_bytes; /* It belongs to the read while that runs. */
+        uint64_t low_ms;     /* The last count found few left then; 0: it found enough. */
         uint64_t warned_ms;
     } keys;
     struct erasure_bookmark bookmarks[ERASURE_BOOKMARKS];
@@ -168,7 +172,8 @@ int service_publish_check(struct service *service, size_t size, const char **ret
 void service_publish_notices(struct service *service);
 /* Continues the search for old backlogs. Call it once a second. */
 void service_watch_backlogs(struct service *service);
-/* Warns if few idempotency keys are left. Call it once a second. */
+/* Sets the limit and the window of idempotency keys, and warns if few are left. Call it at the start, and
+ * once a second. */
 void service_watch_keys(struct service *service);
 void service_publish(void *context, uint64_t ticket, const struct backend_publish *publish);
 void service_publish_each(void *context, uint64_t ticket, const struct backend_publish *publishes,

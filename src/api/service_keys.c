@@ -1,14 +1,18 @@
-/* The leader's warning that few idempotency keys are left. It counts them only after some were used,
- * because expired ones stay in the store until new ones come. */
+/* The limit of idempotency keys, and the leader's warning that few are left. It counts them only after
+ * some were used, because expired ones stay in the store until new ones come. */
 #include "service_internal.h"
 
 #include "base/logger.h"
+#include "keys_limit.h"
+#include "storage/model/feature_level.h"
+#include "storage/model/idempotency.h"
 
 enum { WARN_PERCENT = 80, LOG_EVERY_MS = 60 * 60 * 1000 };
 
 static int run_count(struct service_read *read, struct view *view, struct error *error)
 {
-    return query_idempotency_keys(view, &read->id, error);
+    int rc = query_idempotency_keys(view, &read->id, error);
+    return rc == 0 ? query_idempotency_bytes(view, &read->service->keys.read_bytes, error) : rc;
 }
 
 static bool take_count(struct service_read *read)
@@ -18,7 +22,12 @@ static bool take_count(struct service_read *read)
     service->keys.reading = false;
     service->keys.used |=
         read->result.code != 0 || read->result.applied_index <= service->keys.used_after;
-    if (read->result.code != 0 || read->id * 100 < most * WARN_PERCENT)
+    if (read->result.code != 0)
+        return true;
+    service->keys.count = read->id;
+    service->keys.bytes = service->keys.read_bytes;
+    service->keys.low_ms = read->id * 100 < most * WARN_PERCENT ? 0 : read->now_ms;
+    if (service->keys.low_ms == 0)
         return true;
     notices_keys_low(service->parts.notices, service->parts.node_id, read->now_ms);
     if (read->now_ms - service->keys.warned_ms < LOG_EVERY_MS)
@@ -35,8 +44,25 @@ void service_key_applied(struct service *service)
     service->keys.used_after = catalog_applied_index(service->parts.catalog);
 }
 
+/* The limit waits for the level too: a leader of an older version would refuse all new keys beside
+ * more than its own default. */
+static void tell_proposer(struct service *service)
+{
+    const struct service_parts *parts = &service->parts;
+    if (catalog_identity(parts->catalog)->level < FEATURE_LEVEL_MANY_KEYS)
+        return;
+    if (parts->keys_window_ms < IDEMPOTENCY_KEPT_MS)
+        proposer_set_keys_window(parts->proposer, parts->keys_window_ms);
+    if (!parts->keys_limit_grows)
+        return;
+    const struct writer_statistics now = writer_statistics(parts->writer);
+    proposer_set_keys_max(parts->proposer, keys_limit(&now, &parts->watermarks, service->keys.count,
+                                                      service->keys.bytes));
+}
+
 void service_watch_keys(struct service *service)
 {
+    tell_proposer(service);
     if (!service->keys.used || service->keys.reading || service->shutting_down ||
         !cluster_status(service->parts.cluster).leading)
         return;

@@ -114,8 +114,8 @@ static struct backend_outcome outcome_of(struct service *service, int code,
         outcome.limit_bytes = topic == NULL ? 0 : topic->options.max_backlog_bytes;
     }
     if (result->code == ERR_BUSY)
-        outcome.detail = "no more idempotency keys can be kept: each is kept for 24 hours "
-                         "(--max-idempotency-keys, from feature level 5 on)";
+        outcome.detail = "no more idempotency keys can be kept until old ones expire "
+                         "(--max-idempotency-keys and --idempotency-window)";
     return outcome;
 }
 

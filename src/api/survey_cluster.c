@@ -111,13 +111,27 @@ static bool add_refusal(struct survey *survey, const struct backend_status *stat
 
 static void check_keys(struct survey *survey)
 {
+    /* Keys are counted only while new ones come, and an older count may be of expired ones. */
+    enum { COUNT_KEPT_MS = 10 * 60 * 1000 };
+    const struct service *service = survey->service;
+    const char *advice =
+        "Raise --max-idempotency-keys if the disk has the room, or shorten --idempotency-window.";
     uint64_t refused_ms = survey->service->parts.losses->keys_refused_ms;
     if (refused_ms != 0 && survey->now_ms < refused_ms + KEYS_REFUSAL_KEPT_MS)
         add(survey, TROUBLE_KEYS_FULL,
             (struct trouble_entry){
                 .text =
                     "Messages with a new idempotency key are refused: no more keys can be kept.",
-                .advice = "Raise --max-idempotency-keys, or wait: a key is kept for 24 hours."});
+                .advice = advice});
+    else if (survey->now_ms < service->keys.low_ms + COUNT_KEPT_MS)
+        add(survey, TROUBLE_KEYS_LOW,
+            (struct trouble_entry){
+                .text = troubles_print(survey->list,
+                                       "%llu of at most %u idempotency keys are in use. At the "
+                                       "limit, messages with a new key are refused.",
+                                       (unsigned long long)service->keys.count,
+                                       proposer_keys_max(service->parts.proposer)),
+                .advice = advice});
 }
 
 void survey_add_cluster(struct survey *survey, const struct backend_status *status)

@@ -479,6 +479,8 @@ void node_make_service(struct node *node)
         .disk_watch = &node->disk_watch,
         .level_raise = &node->level_raise,
         .topic_bytes_max = settings->topic_max_bytes,
+        .keys_limit_grows = !settings_is_given("max-idempotency-keys"),
+        .keys_window_ms = settings->idempotency_window_seconds * 1000,
         .url = node->url,
     };
     node->service = service_new(&parts);

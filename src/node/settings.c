@@ -183,8 +183,12 @@ static const struct setting table[] = {
     {"topic-max-bytes", "BYTES", "0", KIND_U64, AT(topic_max_bytes), 0, 1024 * 1024 * GIB,
      "the max_backlog_bytes of topics that are created without one; 0: no limit", NULL},
     {"max-idempotency-keys", "N", "10000000", KIND_U64, AT(max_idempotency_keys), 1, UINT32_MAX,
-     "most idempotency keys of the last 24 hours, at 400 bytes each; further ones get 429. The "
-     "leader's value counts",
+     "most idempotency keys, at 400 bytes each; further ones get 429. If it is not set, the limit "
+     "grows up to 120 million where the disk has the room. The leader's value counts",
+     NULL},
+    {"idempotency-window", "SECONDS", "24h", KIND_U32, AT(idempotency_window_seconds), 600, 86400,
+     "how long idempotency keys and the ids of webhooks are kept, from 10m to 24h. The leader's "
+     "value counts",
      NULL},
     {"max-store-bytes", "BYTES", "64GiB", KIND_U64, AT(max_store_bytes), 16 * 1024 * 1024,
      64 * 1024 * GIB, "size of the store near which publishing gets 507", NULL},
@@ -506,7 +510,7 @@ static uint8_t since_of(const char *name)
         {"cluster-tls", 2},    {"cors-allow-origin", 2},
         {"pubsub-", 2},        {"target-proxy", 2},
         {"no-http2", 3},       {"rejoin", 3},
-        {"customer-allow", 5},
+        {"customer-allow", 5}, {"idempotency-window", 6},
     };
     for (size_t i = 0; i < sizeof newer / sizeof *newer; i++)
         if (strncmp(name, newer[i].prefix, strlen(newer[i].prefix)) == 0)
@@ -590,6 +594,14 @@ static void settle_pubsub(struct settings *settings)
                  emulator);
     settings->pubsub_endpoint = endpoint;
     settings->pubsub_credentials = NULL;
+}
+
+bool settings_is_given(const char *name)
+{
+    for (unsigned i = 0; i < SETTINGS; i++)
+        if (strcmp(table[i].name, name) == 0)
+            return strcmp(sources[i], "default") != 0;
+    return false;
 }
 
 void settings_parse(struct settings *settings, const struct invocation *invocation)

@@ -87,6 +87,7 @@ struct settings {
     uint64_t retention_seconds;
     uint64_t topic_max_bytes;
     uint64_t max_idempotency_keys;
+    uint32_t idempotency_window_seconds;
     uint64_t max_store_bytes;
     uint64_t min_free_bytes;
     enum logger_level log_level;
@@ -106,6 +107,8 @@ void settings_parse(struct settings *settings, const struct invocation *invocati
 /* Logs environment variables that look like settings but are unknown. */
 void settings_warn(void);
 
+/* Returns whether a flag or a variable has given the setting of this name. */
+bool settings_is_given(const char *name);
 /* Prints a line for each setting: name, value and source, separated by tabs. Masks secrets. */
 void settings_print(const struct settings *settings, FILE *to);
 

@@ -58,6 +58,7 @@ struct proposer {
     bool marks_holds;
     uint32_t keys_max; /* 0: the default. */
     bool tells_keys_max;
+    uint32_t keys_window_ms;
     uint64_t now_ms; /* Of the last second. */
 };
 
@@ -110,7 +111,7 @@ int proposer_check(const struct proposer *proposer, size_t size)
 {
     if (proposer->term == 0)
         return ERR_NOT_LEADER;
-    if (size > BOUND_COMMAND_BYTES)
+    if (size + (proposer->keys_window_ms != 0 ? sizeof(uint32_t) : 0) > BOUND_COMMAND_BYTES)
         return ERR_TOO_LARGE;
     return proposer->waiting_bytes + size > BOUND_PROPOSAL_BYTES ? ERR_BUSY : 0;
 }
@@ -202,6 +203,11 @@ void proposer_set_keys_max(struct proposer *proposer, uint32_t keys_max)
     proposer->keys_max = keys_max;
 }
 
+void proposer_set_keys_window(struct proposer *proposer, uint32_t window_ms)
+{
+    proposer->keys_window_ms = window_ms;
+}
+
 uint32_t proposer_keys_max(const struct proposer *proposer)
 {
     return proposer->tells_keys_max ? proposer->keys_max : BOUND_IDEMPOTENCY_KEYS;
@@ -225,8 +231,11 @@ void proposer_end(struct proposer *proposer, proposal_done done, void *context, 
     limit_time(proposer, command.time_ms);
     if ((command.flags & COMMAND_KEYED) != 0 && proposer->tells_keys_max)
         command_set_keys_max(&batch->bytes, proposer->begun, proposer->keys_max);
-    proposer->waiting_bytes += batch->bytes.length - proposer->begun;
     batch->shares += command_shares(&command);
+    /* This may move the bytes that `command` borrows. */
+    if ((command.flags & COMMAND_KEYED) != 0 && proposer->keys_window_ms != 0)
+        command_add_window(&batch->bytes, proposer->begun, proposer->keys_window_ms);
+    proposer->waiting_bytes += batch->bytes.length - proposer->begun;
     if (command_takes_ids(command.type)) {
         batch->takers++;
         proposer->takers++;

@@ -42,6 +42,8 @@ void proposer_attach(struct proposer *proposer, struct cluster *cluster);
 
 /* Sets the limit of idempotency keys that commands carry from FEATURE_LEVEL_KEYS_MAX on. */
 void proposer_set_keys_max(struct proposer *proposer, uint32_t keys_max);
+/* Sets the window of keys that commands carry; 0: none. The caller checks the feature level. */
+void proposer_set_keys_window(struct proposer *proposer, uint32_t window_ms);
 /* Returns the limit that holds for this node's commands. */
 uint32_t proposer_keys_max(const struct proposer *proposer);
 

@@ -65,7 +65,8 @@ int clock_put_leaps(struct store *store, const struct clock_leaps *leaps, struct
 void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair);
 
 /* Removes what the topic's `when_full` allows, so that so many bytes may fit its limit. Sets
- * `dropped`, `unparked`, `filled` and `room_bytes` of the result. Writes the entry's messages: apply_room.c. */
+ * `dropped`, `unparked`, `filled` and `room_bytes` of the result. `filled` says that the request may be
+ * taken. Writes the entry's messages: apply_room.c. */
 int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
                     struct command_result *result, struct error *error);
 /* Does one step of that for EXPIRE. */
@@ -104,7 +105,8 @@ int link_apply(struct store *store, const struct command *command, apply_functio
 int idempotency_apply(struct store *store, const struct command *command, apply_function *function,
                       struct command_result *result, struct error *error);
 /* Removes the oldest expired keys, and this one, which must have expired if it is there. */
-int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, struct error *error);
+int idempotency_forget(struct store *store, const struct deferred_write *write,
+                       struct error *error);
 /* Removes keys that expire later than a new key would. They were made while the log's clock was
  * ahead. */
 int idempotency_set_clock(struct store *store, struct error *error);

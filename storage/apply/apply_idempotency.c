@@ -4,6 +4,9 @@
  * the oldest expired ones, more than the one that it adds, so that no other cleanup is needed. The
  * log's clock never runs back, so `idem_time` has the keys in the order of their arrival.
  *
+ * A row's time is always IDEMPOTENCY_KEPT_MS after its arrival, which keeps that order. A command
+ * with a shorter window takes all keys for expired so much earlier.
+ *
  * During a commit, a key is new if neither the last commit nor a later request has it. Its request
  * then does not wait for the commit, and the removal of expired keys is deferred.
  *
@@ -15,13 +18,24 @@
 
 enum { EXPIRED_A_REQUEST = 4 };
 
-/* `until_ms` is as stored; 0: there is no such key. */
-static bool has_expired(const struct store *store, uint64_t until_ms, uint64_t now_ms)
+/* What a request judges the age of keys by. */
+struct aging {
+    uint64_t now_ms;
+    uint64_t window_ms;
+};
+
+static struct aging aging_now(const struct store *store)
 {
-    return until_ms == 0 || (until_ms <= now_ms &&
-                             clock_leaps_correct(&store->leaps, until_ms - IDEMPOTENCY_KEPT_MS) +
-                                     IDEMPOTENCY_KEPT_MS <=
-                                 now_ms);
+    return (struct aging){store->global.clock_ms, store->idempotency_window_ms};
+}
+
+/* `until_ms` is as stored; 0: there is no such key. */
+static bool has_expired(const struct store *store, uint64_t until_ms, struct aging aging)
+{
+    uint64_t arrived_ms = until_ms - IDEMPOTENCY_KEPT_MS;
+    return until_ms == 0 ||
+           (arrived_ms + aging.window_ms <= aging.now_ms &&
+            clock_leaps_correct(&store->leaps, arrived_ms) + aging.window_ms <= aging.now_ms);
 }
 
 static int forget(struct store *store, struct slice key, uint64_t until_ms, struct error *error)
@@ -54,7 +68,7 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key, st
     return rc;
 }
 
-static int forget_expired(struct store *store, uint64_t now_ms, struct error *error)
+static int forget_expired(struct store *store, struct aging aging, struct error *error)
 {
     for (int i = 0; i < EXPIRED_A_REQUEST; i++) {
         struct key time_key;
@@ -66,7 +80,7 @@ static int forget_expired(struct store *store, uint64_t now_ms, struct error *er
         rc = key_read_idempotency_time(key_slice(&time_key), &until_ms, &key);
         if (rc != 0)
             return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key));
-        if (!has_expired(store, until_ms, now_ms))
+        if (!has_expired(store, until_ms, aging))
             return 0;
         rc = forget(store, key, until_ms, error);
         if (rc != 0)
@@ -129,7 +143,7 @@ static int check_last_commit(struct store *store, struct transaction *past, stru
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     rc = record_count(past, DATABASE_IDEMPOTENCY_TIME, &count, error);
-    *ret_new = has_expired(store, row.until_ms, store->global.clock_ms) &&
+    *ret_new = has_expired(store, row.until_ms, aging_now(store)) &&
                count + store->idempotency_index.uncommitted < keys_max;
     return rc;
 }
@@ -152,19 +166,23 @@ static int is_surely_new(struct store *store, struct slice key, uint64_t keys_ma
 
 static void defer_forgetting(struct store *store, struct slice key)
 {
+    const struct aging aging = aging_now(store);
     const struct deferred_write write = {
-        .kind = DEFERRED_FORGETTING, .key = key, .value = {.length = sizeof(uint64_t)}};
-    put_u64(deferred_add(&store->deferred, &write), store->global.clock_ms);
+        .kind = DEFERRED_FORGETTING, .key = key, .value = {.length = sizeof aging}};
+    memcpy(deferred_add(&store->deferred, &write), &aging, sizeof aging);
     store->hash_waits = true;
 }
 
-int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, struct error *error)
+int idempotency_forget(struct store *store, const struct deferred_write *write, struct error *error)
 {
+    struct slice key = write->key;
+    struct aging aging;
     struct idempotency_row row;
-    int rc = forget_expired(store, now_ms, error);
+    memcpy(&aging, write->value.data, sizeof aging);
+    int rc = forget_expired(store, aging, error);
     if (rc == 0)
         rc = find(store, key, &row, error);
-    if (rc == 0 && !has_expired(store, row.until_ms, now_ms))
+    if (rc == 0 && !has_expired(store, row.until_ms, aging))
         return record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY, key);
     if (rc == 0)
         rc = forget(store, key, row.until_ms, error);
@@ -176,7 +194,7 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, s
 /* A key of a deleted topic counts as new, because its messages are gone. */
 static bool is_valid(struct store *store, const struct idempotency_row *row)
 {
-    return !has_expired(store, row->until_ms, store->global.clock_ms) &&
+    return !has_expired(store, row->until_ms, aging_now(store)) &&
            (row->topic_id == 0 || machine_topic(store, row->topic_id) != NULL);
 }
 
@@ -193,7 +211,7 @@ static int check(struct store *store, const struct idempotency *request, uint64_
         return 0;
     }
     if (rc == 0)
-        rc = forget_expired(store, store->global.clock_ms, error);
+        rc = forget_expired(store, aging_now(store), error);
     if (rc != 0)
         return rc;
     rc = find(store, key_slice(&key), &row, error);
@@ -275,6 +293,8 @@ int idempotency_apply(struct store *store, const struct command *command, apply_
         return command_error(error, rc,
                              command->type == COMMAND_MESSAGES ? "messages" : "replay start");
     uint64_t keys_max = command->keys_max != 0 ? command->keys_max : store->idempotency_keys_max;
+    store->idempotency_window_ms =
+        command->window_ms != 0 ? command->window_ms : IDEMPOTENCY_KEPT_MS;
     rc = idempotency_index_load(&store->idempotency_index, &store->transaction, store->hash.low,
                                 error);
     if (rc == 0)

@@ -233,7 +233,7 @@ static int write_one(struct store *store, const struct deferred_write *write, st
     case DEFERRED_POSITIONS:
         return write_positions(store, write, error);
     case DEFERRED_FORGETTING:
-        return idempotency_forget(store, write->key, get_u64(write->value.data), error);
+        return idempotency_forget(store, write, error);
     }
     return error_set(error, ERR_CORRUPT, "deferred write %d", write->kind);
 }

@@ -21,7 +21,7 @@ enum deferred_kind {
     DEFERRED_RECORD,
     DEFERRED_OUTCOMES,  /* key: publisher's id; value: struct settled []. */
     DEFERRED_POSITIONS, /* key: topic's id; value: struct log_pair []. */
-    DEFERRED_FORGETTING /* key: an idempotency key; value: the request's time. */
+    DEFERRED_FORGETTING /* key: an idempotency key; value: the request's time and window. */
 };
 
 struct deferred_write {

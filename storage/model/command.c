@@ -2,6 +2,7 @@
 #include "command.h"
 
 #include "audit.h"
+#include "idempotency.h"
 
 #include <assert.h>
 
@@ -16,9 +17,9 @@ enum {
 static uint16_t flags_known(uint8_t type)
 {
     if (type == COMMAND_MESSAGES)
-        return COMMAND_KEYED | COMMAND_LINKED;
+        return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_LINKED;
     if (type == COMMAND_REPLAY_START)
-        return COMMAND_KEYED | COMMAND_SIGNED;
+        return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_SIGNED;
     enum audit_action action;
     return audit_action_of(type, &action) ? COMMAND_SIGNED : 0;
 }
@@ -43,6 +44,15 @@ static int take_author(struct command *command)
     return in.failed || command->author.who.length == 0 ? ERR_CORRUPT : 0;
 }
 
+static int take_window(struct command *command)
+{
+    if (command->body.length < sizeof command->window_ms)
+        return ERR_CORRUPT;
+    command->body.length -= sizeof command->window_ms;
+    command->window_ms = get_u32(command->body.data + command->body.length);
+    return command->window_ms == 0 || command->window_ms > IDEMPOTENCY_KEPT_MS ? ERR_CORRUPT : 0;
+}
+
 int command_next(struct slice *entry, struct command *ret_command)
 {
     if (entry->length == 0)
@@ -65,6 +75,8 @@ int command_next(struct slice *entry, struct command *ret_command)
     if ((command.flags & COMMAND_SIGNED) != 0 && take_author(&command) != 0)
         return ERR_CORRUPT;
     if ((command.flags & COMMAND_LINKED) != 0 && take_field(&command, &command.link) != 0)
+        return ERR_CORRUPT;
+    if ((command.flags & COMMAND_WINDOW) != 0 && take_window(&command) != 0)
         return ERR_CORRUPT;
     entry->data += in.offset;
     entry->length -= in.offset;
@@ -104,6 +116,13 @@ void command_set_time(struct encoder *out, size_t begun, uint64_t time_ms)
 void command_set_keys_max(struct encoder *out, size_t begun, uint32_t keys_max)
 {
     put_u32(out->data + begun + ENVELOPE_KEYS_MAX_OFFSET, keys_max);
+}
+
+void command_add_window(struct encoder *out, size_t begun, uint32_t window_ms)
+{
+    encoder_u32(out, window_ms);
+    command_flag(out, begun, COMMAND_WINDOW);
+    command_end(out, begun);
 }
 
 void command_end(struct encoder *out, size_t begun)

@@ -13,6 +13,8 @@
  *
  * `keys_max` is the number of idempotency keys from which on a COMMAND_KEYED with a new key is
  * refused; 0: the default. It is the leader's setting, and needs FEATURE_LEVEL_KEYS_MAX.
+ * With COMMAND_WINDOW, a u32 follows the body of such a command: the age in milliseconds at which it
+ * takes keys for expired. That is the leader's setting too, and needs FEATURE_LEVEL_MANY_KEYS.
  *
  * The proposer chooses times and random values, so that apply has the same result on every node.
  * command_body.c has the layout of each body.
@@ -93,6 +95,7 @@ enum command_flag {
     COMMAND_SIGNED = 1 << 1,
     COMMAND_HELD = 1 << 2,
     COMMAND_LINKED = 1 << 3,
+    COMMAND_WINDOW = 1 << 4,
 };
 
 /* Author of a change through the API. */
@@ -110,6 +113,7 @@ struct command {
     uint16_t flags;   /* enum command_flag */
     uint64_t time_ms; /* The proposer's wall clock. */
     uint32_t keys_max;
+    uint32_t window_ms;       /* COMMAND_WINDOW; else 0. */
     struct slice idempotency; /* COMMAND_KEYED: for idempotency_decode(). */
     struct author author;     /* COMMAND_SIGNED. */
     struct slice link;        /* COMMAND_LINKED: for link_mark_decode(). */
@@ -119,6 +123,8 @@ struct command {
 /* Replaces the time of an encoded command that begins at `begun`. */
 void command_set_time(struct encoder *out, size_t begun, uint64_t time_ms);
 void command_set_keys_max(struct encoder *out, size_t begun, uint32_t keys_max);
+/* Appends the window to the last command of `out`. */
+void command_add_window(struct encoder *out, size_t begun, uint32_t window_ms);
 
 /* Describes a command whose body cannot be decoded, and returns `code`. */
 int command_error(struct error *error, int code, const char *command);

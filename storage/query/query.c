@@ -27,6 +27,11 @@ int query_idempotency_keys(struct view *view, uint64_t *ret_count, struct error 
     return record_count(&view->transaction, DATABASE_IDEMPOTENCY_TIME, ret_count, error);
 }
 
+int query_idempotency_bytes(struct view *view, uint64_t *ret_bytes, struct error *error)
+{
+    return record_space(&view->transaction, DATABASE_IDEMPOTENCY_TIME, ret_bytes, error);
+}
+
 /* ---- Lists of ids ---- */
 
 /* Collects the ids that follow `prefix` in a database's keys. */

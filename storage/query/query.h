@@ -37,6 +37,8 @@ int query_identity(struct view *view, struct cluster_identity *ret, struct error
 
 /* Returns the number of stored keys, of all callers and routes. */
 int query_idempotency_keys(struct view *view, uint64_t *ret_count, struct error *error);
+/* Finds how much of the store their rows take. */
+int query_idempotency_bytes(struct view *view, uint64_t *ret_bytes, struct error *error);
 
 /* Returns at most `limit` topics in ascending order of id, beginning above after_id. */
 int query_topics(struct view *view, uint32_t after_id, uint32_t limit, struct arena *arena,

@@ -4,6 +4,7 @@
 #include "base/logger.h"
 #include "storage/apply/meta.h"
 #include "storage/db/pages.h"
+#include "storage/repair/repair_hints.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -125,7 +126,7 @@ static int run_steps(struct repair *repair)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY, index_request);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY_TIME, check_request);
-    if (rc == 0) /* The next start makes it again. */
+    if (rc == 0) /* repair_hints() or the next start makes it again. */
         rc = record_clear(repair->transaction, DATABASE_IDEMPOTENCY_HASH, error);
     if (rc == 0)
         rc = machine_flush(store, error);
@@ -174,6 +175,9 @@ static int replace_store(struct repair *repair, const char *path,
         rc = machine_open(copy, options, &repair->store, repair->error);
     if (rc == 0)
         rc = run_steps(repair);
+    if (rc == 0)
+        rc = repair_hints(repair->store->environment, repair->copied_hash.low, BOUND_REBUILT_HINTS,
+                          repair->error);
     store_close(repair->store);
     if (rc == 0 && (renameat(directory, COPY "/data.mdb", directory, "data.mdb") != 0 ||
                     fsync(directory) != 0))

@@ -261,6 +261,20 @@ static void test_limit_of_keys_in_the_envelope_is_frozen(void **state)
     encoder_close(&out);
 }
 
+static void test_window_of_keys_behind_the_body_is_frozen(void **state)
+{
+    struct encoder out = {0};
+    struct command command;
+    (void)state;
+    command_end(&out, command_messages_begin(&out, 1, 7));
+    command_add_window(&out, 0, 0x01020304);
+    struct slice entry = encoder_slice(&out);
+    assert_int_equal(command_next(&entry, &command), 0);
+    assert_true(command.flags == 16 && command.window_ms == 0x01020304 && command.body.length == 4);
+    assert_ends_with(&out, "\7\0\0\0\4\3\2\1", 8);
+    encoder_close(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -272,6 +286,7 @@ int main(void)
         cmocka_unit_test(test_limits_of_a_topic_are_frozen),
         cmocka_unit_test(test_role_and_expiry_of_a_token_are_frozen),
         cmocka_unit_test(test_limit_of_keys_in_the_envelope_is_frozen),
+        cmocka_unit_test(test_window_of_keys_behind_the_body_is_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

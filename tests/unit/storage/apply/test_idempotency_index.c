@@ -4,6 +4,7 @@
 
 #include "storage/apply/apply.h"
 #include "storage/query/view.h"
+#include "storage/repair/repair_hints.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +22,8 @@ struct world {
     struct encoder entry;
     struct known now;
     struct known committed;
-    bool forgetful; /* The rule is off: a start does not read the hints that waited. */
+    uint32_t window_ms; /* 0: a day. */
+    bool forgetful;     /* The rule is off: a start does not read the hints that waited. */
 };
 
 static void commit(struct world *world)
@@ -78,16 +80,19 @@ static bool request(struct world *world, unsigned number)
     snprintf(key, sizeof key, "key %u", number);
     struct idempotency once = fixture_request(key, "body");
     encode_messages_once(&world->entry, known->now_ms, &once, 1, 1, "{}");
+    if (world->window_ms != 0)
+        command_add_window(&world->entry, 0, world->window_ms);
     struct command_result result = fixture_apply_one(&world->fixture, &world->entry);
     arena_close(&world->fixture.arena);
-    if (known->until_ms[number] > known->now_ms)
+    uint64_t earlier_ms = world->window_ms != 0 ? IDEMPOTENCY_KEPT_MS - world->window_ms : 0;
+    if (known->until_ms[number] > known->now_ms + earlier_ms)
         return result.code == ERR_EXISTS && result.id == known->id[number];
     known->until_ms[number] = known->now_ms + IDEMPOTENCY_KEPT_MS;
     known->id[number] = result.id;
     return result.code == 0;
 }
 
-static void lose_index(struct world *world)
+static void lose_index(struct world *world, bool repairs)
 {
     struct store *store = world->fixture.store;
     struct error error = {0};
@@ -95,6 +100,8 @@ static void lose_index(struct world *world)
     expect_ok(machine_begin(store, &error), &error);
     expect_ok(record_clear(&store->transaction, DATABASE_IDEMPOTENCY_HASH, &error), &error);
     commit(world);
+    if (repairs)
+        expect_ok(repair_hints(store->environment, 7, HINTS_WAITING, &error), &error);
     crash(world);
 }
 
@@ -119,15 +126,18 @@ static bool history_is_right(uint64_t seed, bool forgetful)
             right = right && (choice < 10 || request(world, number));
         } else if (choice < 24) {
             crash(world);
-        } else if (step == STEPS / 2) {
-            lose_index(world);
+        } else if (step == STEPS / 2 || step == STEPS / 6) {
+            lose_index(world, step == STEPS / 6);
+        } else if (step > STEPS * 3 / 4 && choice < 30) {
+            world->window_ms =
+                (world->window_ms != 0 ? world->window_ms : IDEMPOTENCY_KEPT_MS) / 8 * 7;
         }
     }
     world_free(world);
     return right;
 }
 
-static void test_every_key_is_known_for_a_day(void **state)
+static void test_every_key_is_known_for_its_window(void **state)
 {
     (void)state;
     uint64_t first = random_seed(1);
@@ -189,6 +199,47 @@ static void test_nothing_new_is_stored_below_the_level(void **state)
     world_free(world);
 }
 
+static void test_a_start_after_a_repair_has_no_hints_to_make(void **state)
+{
+    struct world *world = world_new();
+    (void)state;
+    raise_level(world);
+    request_all(world);
+    lose_index(world, true);
+    assert_in_range(world->fixture.store->idempotency_index.waiting, 0, 1);
+    request_all(world);
+    world_free(world);
+}
+
+/* Leaders with different windows follow each other. A longer one finds the keys that are not removed
+ * yet, so all members must remove the same, whenever they commit. */
+static void test_members_agree_under_changing_windows(void **state)
+{
+    struct world *worlds[] = {world_new(), world_new()};
+    uint64_t seed = random_seed(1);
+    (void)state;
+    raise_level(worlds[0]);
+    raise_level(worlds[1]);
+    for (unsigned step = 0; step < 3000; step++) {
+        uint32_t window_ms = 1 + random_below(&seed, 400);
+        unsigned number = random_below(&seed, 200);
+        for (int i = 0; i < 2; i++) {
+            worlds[i]->now.now_ms++;
+            worlds[i]->window_ms = window_ms;
+            (void)request(worlds[i], number + step / 10 * 9);
+        }
+        if (random_below(&seed, 30) == 0)
+            assert_int_equal(store_commit_begin(worlds[0]->fixture.store, NULL), 0);
+    }
+    struct state_hash hashes[2];
+    for (int i = 0; i < 2; i++) {
+        commit(worlds[i]);
+        hashes[i] = store_state_hash(worlds[i]->fixture.store);
+        world_free(worlds[i]);
+    }
+    assert_memory_equal(&hashes[0], &hashes[1], sizeof hashes[0]);
+}
+
 /* As a restore does. */
 static void test_keys_outlast_a_restart_after_the_clock_was_set_back(void **state)
 {
@@ -215,10 +266,12 @@ static void test_keys_outlast_a_restart_after_the_clock_was_set_back(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_key_is_known_for_a_day),
+        cmocka_unit_test(test_every_key_is_known_for_its_window),
         cmocka_unit_test(test_hints_that_a_start_forgets_are_noticed),
         cmocka_unit_test(test_memory_and_buckets_do_not_grow_from_day_to_day),
         cmocka_unit_test(test_nothing_new_is_stored_below_the_level),
+        cmocka_unit_test(test_a_start_after_a_repair_has_no_hints_to_make),
+        cmocka_unit_test(test_members_agree_under_changing_windows),
         cmocka_unit_test(test_keys_outlast_a_restart_after_the_clock_was_set_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

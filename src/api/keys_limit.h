@@ -1,0 +1,15 @@
+/* keys_limit.h - how many idempotency keys a leader keeps if --max-idempotency-keys is not set.
+ *
+ * Keys must not fill the store: messages without a key would then be refused too, and only requests
+ * with a key remove expired ones. Thread: any; no state. */
+#ifndef POSTOFFICE_API_KEYS_LIMIT_H
+#define POSTOFFICE_API_KEYS_LIMIT_H
+
+#include "src/replication/watermarks.h"
+
+/* Returns as many as fit in half of the disk space that the store has or may take, and in three
+ * quarters of its limit. `keys` are stored now, in `bytes`. */
+uint32_t keys_limit(const struct writer_statistics *now, const struct watermarks *limits,
+                    uint64_t keys, uint64_t bytes);
+
+#endif
