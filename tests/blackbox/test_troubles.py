@@ -276,6 +276,7 @@ def test_the_manual_shows_the_real_output(node):
 
 
 def test_the_last_backup_is_a_metric(node):
+    node.topic()  # A new node is ready a moment before it has a state to back up.
     series = "postoffice_backup_completed_timestamp_seconds"
     assert value(scrape(node), series) == 0
     assert node.get("/api/backup").status == 200
