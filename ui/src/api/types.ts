@@ -1992,7 +1992,7 @@ export interface components {
          * @description Later versions may add kinds.
          * @enum {unknown}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {unknown}
@@ -2707,7 +2707,7 @@ export interface components {
         consistency: "linearizable" | "local";
         /** @description Return one line for each check. */
         verbose: string;
-        /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+        /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
         "idempotency-key": string;
         /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
         "if-match": string;
@@ -2847,7 +2847,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -2895,7 +2895,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -2968,7 +2968,7 @@ export interface operations {
                 group?: "topic";
             };
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -3014,7 +3014,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -4499,7 +4499,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
             };
             path: {
