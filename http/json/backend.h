@@ -316,6 +316,8 @@ struct backend_member {
     uint64_t disk_reserve_bytes;
     uint64_t disk_room_bytes; /* For further messages. */
     bool disk_full;
+    bool disk_low;  /* Little room is left. */
+    bool store_low; /* The same by --max-store-bytes, which is known only of this node. */
     uint64_t store_bytes;
     uint32_t sync_us; /* Recent syncs of the log took this long on average. */
     uint64_t api_certificate_expires_s;

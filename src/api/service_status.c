@@ -253,8 +253,18 @@ static struct peer_figures own_figures(struct service *service)
                                      cluster_certificate_expires_s(service->parts.cluster)};
 }
 
-static void fill_figures(struct backend_member *member, const struct peer_figures *figures)
+/* All members store the same, so this node's use stands for theirs. */
+static void fill_figures(struct service *service, struct backend_member *member,
+                         const struct peer_figures *figures)
 {
+    const struct writer_statistics *writer = service_statistics(service);
+    uint64_t room = figures->disk_room_bytes;
+    member->disk_low =
+        figures->disk_full ||
+        (room > 0 && (room < figures->disk_reserve_bytes || watermarks_is_low(writer, room)));
+    member->store_low =
+        member->id == service->parts.node_id &&
+        watermarks_is_low(writer, watermarks_store_room(writer, &service->parts.watermarks));
     member->started_ms = figures->started_ms;
     member->disk_free_bytes = figures->disk_free_bytes;
     member->disk_total_bytes = figures->disk_total_bytes;
@@ -291,9 +301,9 @@ static void fill_member(struct service *service, const struct cluster_member *kn
         member->applied_index = status->applied_index;
         member->state_hash = status->state_hash;
         struct peer_figures figures = own_figures(service);
-        fill_figures(member, &figures);
+        fill_figures(service, member, &figures);
     } else if (report != NULL) {
-        fill_figures(member, &report->figures);
+        fill_figures(service, member, &report->figures);
         if (!fresh)
             member->unreachable_since_ms = clock_wall_ms() - (clock_ms() - report->received_ms);
         member->url = report->url;
@@ -320,7 +330,7 @@ static void fill_outsider(struct service *service, const struct cluster_status *
         .version = POSTOFFICE_VERSION,
         .level = FEATURE_LEVEL_KNOWN,
     };
-    fill_figures(member, &figures);
+    fill_figures(service, member, &figures);
     if (cluster->state != MEMBER_REMOVED)
         fill_copy(member, &rebuild.progress);
     if (rebuild.progress.about == 0)

@@ -68,7 +68,7 @@ void survey_add_publishers(struct survey *survey, bool live, bool has_leader);
 void survey_find_holder(struct survey *survey);
 void survey_add_no_room(struct survey *survey, const struct backend_member *own,
                         const char *reason);
-void survey_check_room(struct survey *survey, const struct backend_member *member, bool is_own);
+void survey_check_room(struct survey *survey, const struct backend_member *member);
 /* survey_cluster.c */
 void survey_add_cluster(struct survey *survey, const struct backend_status *status);
 /* survey_sites.c */

@@ -150,7 +150,7 @@ void survey_add_cluster(struct survey *survey, const struct backend_status *stat
          member < status->members + status->member_count; member++) {
         check_member(survey, status, member);
         if (takes_part(member) && !(has_own_disk && member->id == status->node_id))
-            survey_check_room(survey, member, member->id == status->node_id);
+            survey_check_room(survey, member);
     }
     bool differs = slice_is(slice_text(status->definitions.state), "differs");
     if (status->definitions.reason[0] != '\0')

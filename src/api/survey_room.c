@@ -4,11 +4,7 @@
 
 #include "storage/model/target_host.h"
 
-enum {
-    /* The store is nearly full when it has used three quarters of its room, as in the alerts. */
-    USED_PER_ROOM = 3,
-    HOLDER_SHARE = 100, /* A publisher with less than one part in so many is not named. */
-};
+enum { HOLDER_SHARE = 100 }; /* A publisher with less than one part in so many is not named. */
 
 void survey_find_holder(struct survey *survey)
 {
@@ -88,11 +84,9 @@ void survey_add_no_room(struct survey *survey, const struct backend_member *own,
         troubles_print(survey->list, "Messages are refused: %s. Deliveries go on.", reason));
 }
 
-/* All members store the same, so this node's use stands for theirs. Only its own limit is known. */
-void survey_check_room(struct survey *survey, const struct backend_member *member, bool is_own)
+void survey_check_room(struct survey *survey, const struct backend_member *member)
 {
     struct trouble_list *list = survey->list;
-    uint64_t low = watermarks_used(service_statistics(survey->service)) / USED_PER_ROOM;
     uint64_t room = member->disk_room_bytes;
     if (member->disk_full)
         add(survey, TROUBLE_DISK_LOW, member, true,
@@ -100,13 +94,13 @@ void survey_check_room(struct survey *survey, const struct backend_member *membe
                            "Its disk is full: %s are free. Messages are accepted only while a "
                            "majority has room.",
                            troubles_size(list, member->disk_free_bytes)));
-    else if (is_own && store_room(survey) < low && store_room(survey) < room)
+    else if (member->store_low && store_room(survey) < room)
         add(survey, TROUBLE_DISK_LOW, member, false,
             troubles_print(list,
                            "Its store is near --max-store-bytes: there is room for about %s of "
                            "further messages.",
                            troubles_size(list, store_room(survey))));
-    else if (room > 0 && (room < low || room < member->disk_reserve_bytes))
+    else if (member->disk_low)
         add(survey, TROUBLE_DISK_LOW, member, true,
             troubles_print(
                 list, "Its disk is nearly full: there is room for about %s of further messages.",

@@ -483,9 +483,10 @@ static void watch_node(struct notices *notices, const struct backend_member *mem
     event.certificate = "cluster";
     event.expires_ms = member->cluster_certificate_expires_s * 1000;
     watch_certificate(notices, event);
-    if (member->disk_total_bytes > 0 && member->disk_free_bytes / 2 < member->disk_reserve_bytes)
+    if (member->disk_low || member->store_low)
         report(notices, &(struct event){.type = "disk.low",
-                                        .text = "has little free disk space",
+                                        .text = member->disk_low ? "has little free disk space"
+                                                                 : "is near --max-store-bytes",
                                         .at_ms = now_ms,
                                         .occurrence = now_ms / DAY_MS,
                                         .node_id = member->id});

@@ -44,5 +44,10 @@ const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t 
 uint64_t watermarks_used(const struct writer_statistics *now);
 uint64_t watermarks_store_room(const struct writer_statistics *now,
                                const struct watermarks *limits);
+/* Returns whether the store has used three quarters of its room. The alerts have the same mark. */
+static inline bool watermarks_is_low(const struct writer_statistics *now, uint64_t room)
+{
+    return room < watermarks_used(now) / 3;
+}
 
 #endif

@@ -141,6 +141,7 @@ def test_a_filling_store_names_its_holder_in_time_and_recovers(new_node):
         node.topic(topic, retention_seconds=1)
         node.publisher(f"https://{topic}.example/", topic, active=False)
     node.publish_many(range(500), "small")
+    node.topic("postoffice.events")
     assert "disk_low" not in counts(node)
     for _ in range(24):
         node.publish("x" * 500_000)
@@ -150,6 +151,7 @@ def test_a_filling_store_names_its_holder_in_time_and_recovers(new_node):
     assert "--max-store-bytes" in trouble["advice"]
     assert trouble["command"] == "postoffice publisher show 2"
     assert 'held_bytes{publisher="2",topic="orders",host="orders.example"}' in scrape(node)
+    wait_until(lambda: node.messages("topic=postoffice.events&q=disk.low"), "there is a notice")
     good(run_at(node, "publisher", "discard", "2"))
     wait_until(lambda: "disk_low" not in counts(node), "the warning ends")
 

@@ -194,11 +194,8 @@ static void test_certificates_and_disks_of_members(void **state)
 {
     (void)state;
     status.members[1].cluster_certificate_expires_s = (now_ms + 8 * DAY_MS) / 1000;
-    status.members[0].disk_total_bytes = 1000;
-    status.members[0].disk_reserve_bytes = 100;
-    status.members[0].disk_free_bytes = 200;
     expect(0, "");
-    status.members[0].disk_free_bytes = 199;
+    status.members[0].disk_low = true;
     expect(DAY_MS, "node-1 disk.low;node-2 certificate.expiring;");
     expect(1000, "");
 }
