@@ -349,6 +349,9 @@ enum {
     BOUND_FILTER_CLAUSES = 32,
     BOUND_FILTER_VALUES = 100, /* Of one clause. */
     BOUND_FILTER_DEPTH = 16,   /* Parts of a JSON pointer. */
+    /* A template is read for each request, and may repeat a large value many times. */
+    BOUND_BODY_TEMPLATE = 16 * 1024,
+    BOUND_FILLED_TEMPLATE = 1024 * 1024,
 };
 
 #endif

@@ -215,7 +215,8 @@ struct backend_publishers {
         const struct backend_metrics *metrics;
         const struct replay_page *replays; /* `all` has the publishers of those that run. */
     };
-    bool replayed; /* An earlier request with the same key has started the replay. */
+    struct slice test_body; /* Of the request of `test`. */
+    bool replayed;          /* An earlier request with the same key has started the replay. */
 };
 
 struct backend_messages {

@@ -13,7 +13,7 @@
 #include "base/timestamp.h"
 #include "http/json/problem.h"
 
-enum { BODY_FIELDS_MAX = 40 };
+enum { BODY_FIELDS_MAX = 64 };
 
 struct body_fields {
     const char *const *names; /* At most BODY_FIELDS_MAX names end with NULL. */

@@ -5,6 +5,7 @@
 #include "base/client_certificate.h"
 #include "base/clock.h"
 #include "base/json_pointer.h"
+#include "base/json_template.h"
 #include "http/rules/publisher_secrets.h"
 #include "http/rules/target.h"
 #include "http/wire/head.h"
@@ -352,6 +353,21 @@ static void write_certificate(struct json_writer *json, const struct option_info
     }
 }
 
+/* Only the certificates of the text are kept. A handshake tells when one has expired. */
+static void read_authorities(struct body_fields *fields, const struct option_info *option,
+                             void *member)
+{
+    struct slice *pem = member;
+    read_text(fields, option, pem);
+    if (pem->length == 0)
+        return;
+    const char *fault = client_certificate_read(*pem, 0, fields->arena, pem);
+    size_t skipped = client_certificate_description(*pem).length;
+    *pem = slice_of(pem->data + skipped, pem->length - skipped);
+    if (fault != NULL)
+        tell_invalid(fields, option->name, fault);
+}
+
 static void read_client_key(struct body_fields *fields, const struct option_info *option,
                             void *member)
 {
@@ -388,7 +404,30 @@ static void read_url(struct body_fields *fields, const struct option_info *optio
         tell_invalid(fields, option->name, fault);
 }
 
-/* ---- Filter and headers ---- */
+/* ---- Template, filter and headers ---- */
+
+/* A text from a file may begin with a byte order mark. */
+static void read_template(struct body_fields *fields, const struct option_info *option,
+                          void *member)
+{
+    struct slice *text = member;
+    size_t offset;
+    char words[200];
+    read_text(fields, option, text);
+    if (text->length > 3 && memcmp(text->data, "\xef\xbb\xbf", 3) == 0)
+        *text = slice_of(text->data + 3, text->length - 3);
+    const char *fault = text->length == 0 ? NULL : json_template_check(*text, &offset);
+    if (fault == NULL)
+        return;
+    unsigned line = 1;
+    unsigned column = 1;
+    for (size_t i = 0; i < offset; i++) {
+        line += text->data[i] == '\n';
+        column = text->data[i] == '\n' ? 1 : column + ((text->data[i] & 0xc0) != 0x80);
+    }
+    snprintf(words, sizeof words, "line %u, column %u: %s", line, column, fault);
+    tell_invalid(fields, option->name, words);
+}
 
 static void read_filter(struct body_fields *fields, const struct option_info *option, void *member)
 {
@@ -498,6 +537,8 @@ static const struct {
     [OPTION_BASIC_AUTH] = {read_basic_auth, write_text},
     [OPTION_CERTIFICATE] = {read_certificate, write_certificate},
     [OPTION_PRIVATE_KEY] = {read_client_key, write_text},
+    [OPTION_AUTHORITIES] = {read_authorities, write_text},
+    [OPTION_TEMPLATE] = {read_template, write_text},
 };
 
 /* Returns whether a change sends back the mask that an answer had for this secret. */

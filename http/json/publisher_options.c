@@ -21,6 +21,13 @@ static const char *authorization_conflict(const struct publisher_options *option
     bool basic = options->basic_auth.length > 0;
     bool bearer = options->bearer_token.length > 0;
     bool oauth = options->oauth_token_url.length > 0;
+    if (options->google_audience.length > 0 &&
+        (basic || bearer || oauth ||
+         publisher_header_find(options->headers, slice_text("authorization"), NULL))) {
+        *ret_text = "cannot be combined with basic_auth, bearer_token, oauth_token_url or a header "
+                    "authorization";
+        return "google_audience";
+    }
     if (basic && bearer) {
         *ret_text = "cannot be combined with basic_auth";
         return "bearer_token";
@@ -62,6 +69,7 @@ static const char *link_conflict(const struct publisher_options *options)
            : options->max_in_flight != 1          ? "max_in_flight"
            : options->guarantee != AT_LEAST_ONCE  ? "guarantee"
            : options->body_format != BODY_PAYLOAD ? "body_format"
+           : options->google_audience.length > 0  ? "google_audience"
            : options->secret.length > 0           ? "secret"
            : options->success_statuses.length > 0 ? "success_statuses"
            : options->dead_statuses.length > 0    ? "dead_statuses"
@@ -76,6 +84,8 @@ static const char *pull_conflict(const struct publisher_options *options)
            : options->bearer_token.length > 0       ? "bearer_token"
            : options->oauth_token_url.length > 0    ? "oauth_token_url"
            : options->client_certificate.length > 0 ? "client_certificate"
+           : options->ca_certificate.length > 0     ? "ca_certificate"
+           : options->google_audience.length > 0    ? "google_audience"
            : options->target_is_secret              ? "target_is_secret"
                                                     : NULL;
 }
@@ -87,6 +97,13 @@ const char *publisher_options_conflict(const struct publisher_options *options,
     if (options->type != PUBLISHER_HTTP && options->method != HTTP_POST) {
         *ret_text = "is for publishers of type http: Pub/Sub and another Postoffice take only POST";
         return "method";
+    }
+    if (options->body_template.length > 0 &&
+        (options->type != PUBLISHER_HTTP || options->body_format != BODY_PAYLOAD)) {
+        *ret_text = options->type != PUBLISHER_HTTP
+                        ? "is for publishers of type http"
+                        : "cannot be combined with a body_format other than payload";
+        return "body_template";
     }
     if (options->type == PUBLISHER_PUBSUB) {
         bool has_statuses = options->success_statuses.length + options->dead_statuses.length > 0;
@@ -117,9 +134,9 @@ const char *publisher_options_conflict(const struct publisher_options *options,
                     "certificate, followed by its chain";
         return "client_key";
     }
-    if (certificate && is_plain(options->target)) {
+    if ((certificate || options->ca_certificate.length > 0) && is_plain(options->target)) {
         *ret_text = "needs a target that begins with https://";
-        return "client_certificate";
+        return certificate ? "client_certificate" : "ca_certificate";
     }
     return authorization_conflict(options, ret_text);
 }

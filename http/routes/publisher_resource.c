@@ -284,6 +284,8 @@ static void on_tested(struct request *request, const struct backend_result *resu
     publisher_write(&json, result, 0, false);
     json_write_name(&json, "test");
     attempt_write(&json, &test, publisher_target_shown(options, &arena), request->caller.role);
+    if (options->body_template.length > 0)
+        json_member_text_or_null(&json, "test_body", result->publishers.test_body);
     arena_close(&arena);
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);

@@ -97,6 +97,17 @@ const char *limited_publisher_creation(enum role limited, enum publisher_type ty
     return limited_publisher_use(limited, 1u << type);
 }
 
+/* Whoever chooses the authorities can be the target. */
+static bool directs_google_token(const struct publisher_options *old,
+                                 const struct publisher_options *new)
+{
+    return new->google_audience.length > 0 &&
+           (old == NULL || !slice_equal(old->google_audience, new->google_audience) ||
+            !slice_equal(old->target, new->target) || old->method != new->method ||
+            !slice_equal(old->headers, new->headers) ||
+            !slice_equal(old->ca_certificate, new->ca_certificate));
+}
+
 const char *limited_publisher_change(enum role limited, struct slice name,
                                      const struct publisher_options *old,
                                      const struct publisher_options *new)
@@ -110,6 +121,9 @@ const char *limited_publisher_change(enum role limited, struct slice name,
     if (limited != 0 && new->type == PUBLISHER_PUBSUB && old != NULL &&
         !slice_equal(old->target, new->target))
         return "The node's own credentials would be used for another target" NEEDS_UNLIMITED;
+    if (limited != 0 && directs_google_token(old, new))
+        return "With google_audience the node's own credentials would be used for another "
+               "request" NEEDS_UNLIMITED;
     if (limited != 0 && target_is_pulled(new->target) &&
         !slice_equal(pull_name(new->target), name) &&
         (old == NULL || !slice_equal(old->target, new->target)))

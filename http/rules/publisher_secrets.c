@@ -115,8 +115,9 @@ const char *publisher_secrets_moved(const struct publisher_options *options,
     struct publisher_options masked = *options;
     if (option_is_in(given, publisher_option_find("headers")))
         masked.headers = given_headers;
-    bool same_target =
-        slice_equal(options->target, stored->target) && options->method == stored->method;
+    bool same_target = slice_equal(options->target, stored->target) &&
+                       options->method == stored->method &&
+                       slice_equal(options->ca_certificate, stored->ca_certificate);
     bool same_server = slice_equal(options->oauth_token_url, stored->oauth_token_url);
     bool same_grant = same_server &&
                       slice_equal(options->oauth_client_id, stored->oauth_client_id) &&

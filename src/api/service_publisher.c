@@ -230,12 +230,14 @@ struct slice service_pause_reason(const struct service *service)
 
 /* ---- Tests ---- */
 
-/* Copies the attempt for the answer, with its texts behind it. */
-static struct attempt *attempt_keep(const struct attempt *attempt)
+/* Copies the attempt for the answer, with the request's body and its own texts behind it. */
+static struct attempt *attempt_keep(const struct attempt *attempt, struct slice body)
 {
-    struct attempt *kept = memory_new(sizeof *kept + attempt_text_bytes(attempt));
+    struct attempt *kept = memory_new(sizeof *kept + body.length + attempt_text_bytes(attempt));
     *kept = *attempt;
-    attempt_pack_texts(kept, (uint8_t *)(kept + 1));
+    if (body.length > 0)
+        memcpy(kept + 1, body.data, body.length);
+    attempt_pack_texts(kept, (uint8_t *)(kept + 1) + body.length);
     return kept;
 }
 
@@ -266,13 +268,14 @@ static void end_test(struct service *service, uint64_t ticket)
 }
 
 static void on_tested(void *context, uint64_t ticket, uint32_t publisher_id,
-                      const struct attempt *attempt)
+                      const struct attempt *attempt, struct slice body)
 {
     struct service_read *read = service_read_new(context, ticket, run_publisher);
     end_test(context, ticket);
     read->id = publisher_id;
-    read->data = attempt_keep(attempt);
+    read->data = attempt_keep(attempt, body);
     read->result.publishers.test = read->data;
+    read->result.publishers.test_body = slice_of(read->result.publishers.test + 1, body.length);
     service_read_behind(read, read->job.waiter.index);
 }
 

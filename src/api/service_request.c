@@ -16,7 +16,9 @@ static void write_body(struct json_writer *json, const struct outgoing *outgoing
         base64_encode(outgoing->body, &base64);
         json_member_null(json, "body");
     } else {
-        json_member_text(json, "body", outgoing->body);
+        json_member_text(json, "body",
+                         outgoing->is_too_large ? slice_text("(" OUTGOING_TOO_LARGE ")")
+                                                : outgoing->body);
     }
     json_member_text_or_null(json, "body_base64", encoder_slice(&base64));
     encoder_close(&base64);

@@ -96,8 +96,9 @@ struct target_result {
     enum inbox_secret secret;
     uint32_t sending_ms; /* How long the upload took; 0: less than a moment. */
     /* One request may carry many messages, whose results come one after the other. */
-    bool follows;  /* This is not its first one. */
-    uint32_t rest; /* So many come after this one. */
+    bool follows;      /* This is not its first one. */
+    uint32_t rest;     /* So many come after this one. */
+    struct slice body; /* Of the request of a test. */
     /* For a link: the body of the answer, and what it says; NULL: nothing. */
     struct slice answer;
     const struct link_answer *link;

@@ -343,6 +343,7 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
         .resolver = node->resolver,
         .proxy = &node->target_proxy,
         .pull = node->pull,
+        .google_credentials = settings->pubsub_credentials,
     };
     const struct pubsub_target_parts pubsub = {
         .loop = &node->loop,

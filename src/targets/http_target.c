@@ -161,6 +161,9 @@ static void end(struct request *request, struct target_result *result)
     result->publisher_id = request->publisher_id;
     result->token = request->token;
     result->secret = request->outgoing.renewal.secret;
+    result->body = request->outgoing.body;
+    if (request->outgoing.is_too_large)
+        result->fault = FAULT_OF_MESSAGE;
     port->report(port->context, result);
     request_release(request);
 }
@@ -309,6 +312,10 @@ static void begin(struct request *request, const struct delivery_send *send)
 {
     const struct publisher_options *options = send->options;
     request->authorization.length = 0;
+    if (request->outgoing.is_too_large) {
+        http_exchange_fail(&request->call.exchange, ATTEMPT_POLICY, OUTGOING_TOO_LARGE);
+        return;
+    }
     if (request->outgoing.lacks_signature) {
         http_exchange_fail(&request->call.exchange, ATTEMPT_TLS,
                            "cannot sign the request: OpenSSL offers no HMAC-SHA256");
@@ -320,7 +327,7 @@ static void begin(struct request *request, const struct delivery_send *send)
         http_exchange_fail(&request->call.exchange, ATTEMPT_POLICY, own);
         return;
     }
-    if (options->oauth_token_url.length == 0) {
+    if (!request->outgoing.has_oauth) {
         http_call_begin(&request->call, options->target);
         return;
     }
@@ -409,6 +416,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     set_headers(request);
     http_exchange_set_certificate(&request->call.exchange, send->options->client_certificate,
                                   send->options->client_key);
+    http_exchange_set_authorities(&request->call.exchange, send->options->ca_certificate);
     if (send->limit_ms != 0)
         set_limit(request, send->limit_ms);
     begin(request, send);
@@ -529,7 +537,8 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
     const struct oauth_tokens_parts tokens = {.loop = parts->loop,
                                               .calls = http->loop,
                                               .resolver = parts->resolver,
-                                              .rules = &http->rules};
+                                              .rules = &http->rules,
+                                              .google_credentials = parts->google_credentials};
     http->tokens = oauth_tokens_new(&tokens);
     return &http->target;
 }

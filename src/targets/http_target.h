@@ -23,6 +23,7 @@ struct http_target_parts {
     struct resolver *resolver;
     const struct target_proxy *proxy; /* NULL: none. May change. */
     struct pull_target *pull;
+    const char *google_credentials; /* As in google_token.h; NULL: none. */
 };
 
 struct delivery_target *http_target_new(const struct http_target_parts *parts);

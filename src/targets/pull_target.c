@@ -99,6 +99,10 @@ static void report(struct pull_target *target, struct request *request, struct a
     result.publisher_id = request->send.publisher_id;
     result.token = request->send.token;
     result.secret = request->outgoing.renewal.secret;
+    if (request->send.test)
+        result.body = request->outgoing.body;
+    if (request->outgoing.is_too_large)
+        result.fault = FAULT_OF_MESSAGE;
     request->port->report(request->port->context, &result);
     request_free(request);
 }
@@ -256,17 +260,21 @@ void pull_target_write(struct pull_target *target, struct pull_answer *answer,
             continue;
         request->started_ms = context.now_ms;
         outgoing_make(&request->outgoing, &request->send, &context);
-        if (request->outgoing.lacks_signature) {
+        bool is_too_large = request->outgoing.is_too_large;
+        if (is_too_large || request->outgoing.lacks_signature) {
             const struct attempt attempt = {
-                .class = ATTEMPT_TLS,
-                .response = slice_text("cannot sign the request: OpenSSL offers no HMAC-SHA256")};
+                .class = is_too_large ? ATTEMPT_POLICY : ATTEMPT_TLS,
+                .response = slice_text(
+                    is_too_large ? OUTGOING_TOO_LARGE
+                                 : "cannot sign the request: OpenSSL offers no HMAC-SHA256")};
             pull_queue_settle(target->queue, pull_name(request->options.target), queued->receipt,
                               true, clock_ms());
             report(target, request, attempt, (struct target_result){.end = TARGET_ATTEMPTED});
             continue;
         }
         write_request(json, request);
-        encoder_close(&request->outgoing.made);
+        if (!request->send.test)
+            encoder_close(&request->outgoing.made);
         fetched[count++] = queued;
     }
     /* A receiver reads a whole answer before it begins, so all its requests get the time for that. */

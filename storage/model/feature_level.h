@@ -40,7 +40,8 @@
  *                     a retry at all publishers that leaves discarded deliveries alone;
  *                     hashed public ids (id_space.h); the role pull; of_customer in the audit;
  *                     requests whose room is made afterwards; a window of idempotency keys,
- *                     and a limit of them that grows with the disk
+ *                     and a limit of them that grows with the disk;
+ *                     body_template, ca_certificate and google_audience of publishers
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the

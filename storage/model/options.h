@@ -35,6 +35,8 @@ enum option_type {
     OPTION_BASIC_AUTH,
     OPTION_CERTIFICATE,
     OPTION_PRIVATE_KEY,
+    OPTION_AUTHORITIES, /* Certificates in PEM. */
+    OPTION_TEMPLATE,
 };
 
 enum option_trait {
@@ -174,7 +176,14 @@ extern const struct option_table publisher_option_table;
     INTERNAL(39, encoded_confined, OPTION_BOOLEAN, .level = 6) \
     OPTION(40, method, "method", CHOICE("POST", "PUT", "PATCH"), \
            .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("Any method but POST", 6, "0.5.0")) \
-    OPTION(41, name, "name", OPTION_PUBLISHER_NAME, LEVEL("A publisher's name", 7, "0.6.0"))
+    OPTION(41, name, "name", OPTION_PUBLISHER_NAME, LEVEL("A publisher's name", 7, "0.6.0")) \
+    OPTION(42, body_template, "body_template", OPTION_TEMPLATE, .highest = BOUND_BODY_TEMPLATE, \
+           .traits = OPTION_CREDENTIAL, LEVEL("body_template", 7, "0.6.0")) \
+    OPTION(43, ca_certificate, "ca_certificate", OPTION_AUTHORITIES, \
+           .highest = BOUND_CLIENT_CERTIFICATE, .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, \
+           LEVEL("ca_certificate", 7, "0.6.0")) \
+    OPTION(44, google_audience, "google_audience", TEXT(BOUND_OAUTH_TEXT), \
+           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("google_audience", 7, "0.6.0"))
 /* clang-format on */
 
 /* These expand to the names in the API and a final NULL. */

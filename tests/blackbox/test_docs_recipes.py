@@ -85,6 +85,18 @@ def test_a_chat_gets_the_text_of_a_notice(shell, received):
     assert "Publisher 2 of topic orders" in json.loads(notice.body)["text"]
 
 
+def test_the_recipes_for_receivers_make_their_publishers(machine, shell, received):
+    chat, own, cloud_run = blocks("docs/recipes.md")[1:4]
+    shell(f"postoffice topic create orders; cp {CA} erp.pem")
+    shell(replace(chat, CHAT_URL="http://127.0.0.1:8000/hooks/hidden"))
+    assert received()[0].body == b'{"text": "Order 7 is paid", "total": 9.90}'
+    shell(replace(cloud_run, SERVICE_URL="http://127.0.0.1:8000"))
+    tls = f"-quiet -accept 127.0.0.1:8443 -cert {CA} -key key.pem"
+    machine.start(f"(printf 'HTTP/1.1 204 No Content\\r\\n\\r\\n'; sleep 600) | openssl s_server {tls}")
+    machine.run("until grep -q ':20FB 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done")
+    assert "204" in shell(replace(own, ERP_URL="https://node1.example:8443/"))
+
+
 def test_the_commands_of_timer_cron_job_and_upgrade_reach_the_node(machine, token, shell):
     settings, service, _ = blocks("docs/recipes.md", "ini")
     (machine.home / "backup.env").write_text(replace(settings, **{"...": token}))
@@ -120,7 +132,7 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
     def got(path):
         return sorted(int(each.body) for each in received() if each.path == path)
 
-    _, close, restore, take_over, delete = blocks("docs/recipes.md")
+    *_, close, restore, take_over, delete = blocks("docs/recipes.md")
     create = "postoffice publisher create --seconds-retry 1 --target http://127.0.0.1:8000"
     shell(
         f"""postoffice topic create orders --max-backlog-bytes 10000000

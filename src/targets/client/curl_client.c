@@ -252,6 +252,21 @@ void http_exchange_set_certificate(struct http_exchange *exchange, struct slice 
     set_blob(exchange->transfer.easy, CURLOPT_SSLKEY_BLOB, key);
 }
 
+/* libcurl shares a connection or a TLS session only between requests with equal blobs. The node's
+ * store must be out of the way, or libcurl would add the blob to it. */
+void http_exchange_set_authorities(struct http_exchange *exchange, struct slice pem)
+{
+    if (pem.length == 0 && !exchange->authorities_set)
+        return;
+    exchange->authorities_set = pem.length > 0;
+    make_handle(exchange, exchange->transfer.loop);
+    set_blob(exchange->transfer.easy, CURLOPT_CAINFO_BLOB, pem);
+    if (exchange->authorities_set)
+        curl_easy_setopt(exchange->transfer.easy, CURLOPT_SSL_CTX_FUNCTION, NULL);
+    else
+        ca_store_install(exchange->rules->ca_store, exchange->transfer.easy);
+}
+
 static void set_version(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;

@@ -103,7 +103,8 @@ bool direct_client_takes(const struct http_exchange *exchange)
 {
     return exchange->rules->connections != NULL && exchange->is_plain &&
            http_method_has_body(exchange->method) && !exchange->http2 &&
-           !exchange->certificate_set && exchange->proxy == NULL && exchange->barred == NULL;
+           !exchange->certificate_set && !exchange->authorities_set && exchange->proxy == NULL &&
+           exchange->barred == NULL;
 }
 
 bool direct_client_begin_kept(struct http_exchange *exchange)

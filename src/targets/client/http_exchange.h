@@ -121,6 +121,7 @@ struct http_exchange {
     bool in_loop;
     bool proxy_set;       /* Of the libcurl handle. */
     bool certificate_set; /* Likewise. */
+    bool authorities_set; /* Likewise. */
     bool http2;           /* The target refuses HTTP/1.1. */
     bool had_tls;         /* The libcurl handle may have a TLS session. */
     bool full_handshake;  /* The target has refused to resume one. */
@@ -172,6 +173,8 @@ bool http_exchange_set_url(struct http_exchange *exchange, struct slice url);
  * not used. */
 void http_exchange_set_certificate(struct http_exchange *exchange, struct slice certificate,
                                    struct slice key);
+/* Trusts these certificates (PEM) in place of the rules' authorities; empty: trusts those again. */
+void http_exchange_set_authorities(struct http_exchange *exchange, struct slice pem);
 /* Sends the request over a connection that an earlier one has left, which needs neither `resolve`
  * nor `connect_to`. Returns false if there is none: call http_exchange_begin(). */
 bool http_exchange_begin_kept(struct http_exchange *exchange);

@@ -2,6 +2,7 @@
 
 #include "base/endpoint.h"
 #include "base/json_scan.h"
+#include "base/json_template.h"
 #include "base/json_write.h"
 #include "base/public_id.h"
 #include "base/slice_parse.h"
@@ -85,6 +86,17 @@ static void write_envelope(struct encoder *out, const struct delivery_send *send
     json_write_end(&json, '}');
 }
 
+static bool fill_template(struct encoder *out, const struct delivery_send *send,
+                          const char *public_id)
+{
+    struct encoder envelope = {0};
+    write_envelope(&envelope, send, public_id);
+    bool fits = json_template_fill(send->options->body_template, encoder_slice(&envelope),
+                                   BOUND_FILLED_TEMPLATE, out);
+    encoder_close(&envelope);
+    return fits;
+}
+
 struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send *send,
                            const char *public_id)
 {
@@ -92,10 +104,11 @@ struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send
     struct encoder *made = &outgoing->made;
     bool use_made = true;
     made->length = 0;
-    outgoing->is_binary = false;
+    outgoing->is_binary = outgoing->is_too_large = false;
     switch (send->options->body_format) {
     case BODY_PAYLOAD:
-        use_made = false;
+        use_made = send->options->body_template.length > 0;
+        outgoing->is_too_large = use_made && !fill_template(made, send, public_id);
         break;
     case BODY_PAYLOAD_WITH_ATTRIBUTES:
         use_made = write_with_attributes(made, message);
@@ -407,7 +420,8 @@ static void make_headers(struct outgoing *outgoing, const struct delivery_send *
         message_lines(outgoing, send, context);
     }
     outgoing->public_count = outgoing->header_count;
-    outgoing->has_oauth = send->options->oauth_token_url.length > 0;
+    outgoing->has_oauth =
+        send->options->oauth_token_url.length + send->options->google_audience.length > 0;
     outgoing->is_link = send->options->type == PUBLISHER_LINK;
     if (signs_as_sender(send)) /* These are secret, since the inbox would take them. */
         sender_signature_lines(outgoing, send, context);

@@ -10,6 +10,7 @@
  *     original                   what an inbox has received: its bytes, content type
  *                                and headers; for other messages as `payload`
  *
+ * A body_template is filled from the envelope.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_OUTGOING_H
 #define POSTOFFICE_TARGETS_OUTGOING_H
@@ -31,8 +32,11 @@ struct outgoing {
     struct inbox_renewal renewal;
     bool has_oauth;
     bool is_link;         /* The length of its body depends on the other messages. */
+    bool is_too_large;    /* The filled template would be: the message must not go out. */
     bool lacks_signature; /* OpenSSL has failed: the request must not go out. */
 };
+
+#define OUTGOING_TOO_LARGE "not sent: body_template would make a body of more than 1 MiB"
 
 struct outgoing_context {
     const char *public_id;

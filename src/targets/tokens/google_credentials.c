@@ -13,6 +13,7 @@
 
 static const char scope_pubsub[] = "https://www.googleapis.com/auth/pubsub";
 static const char scope_all[] = "https://www.googleapis.com/auth/cloud-platform";
+static const char token_endpoint[] = "https://oauth2.googleapis.com/token";
 
 /* ---- Reading ---- */
 
@@ -21,11 +22,20 @@ static int missing(struct error *error, const char *name)
     return error_set(error, ERR_INVALID, "%s is missing in it", name);
 }
 
+static bool is_url(struct slice text)
+{
+    struct endpoint endpoint;
+    return text.length > 0 && text.length <= BOUND_TARGET && endpoint_of_url(text, &endpoint);
+}
+
 static int read_key(struct google_credentials *credentials, struct slice json, struct error *error)
 {
     struct slice pem = json_find_text(json, "private_key", &credentials->arena);
     credentials->client_email = json_find_text(json, "client_email", &credentials->arena);
     credentials->key_id = json_find_text(json, "private_key_id", &credentials->arena);
+    credentials->token_url = json_find_text(json, "token_uri", &credentials->arena);
+    if (!is_url(credentials->token_url))
+        credentials->token_url = slice_text(token_endpoint);
     if (pem.length == 0)
         return missing(error, "private_key");
     if (credentials->client_email.length == 0)
@@ -56,12 +66,6 @@ static int read_source(struct google_credentials *credentials, struct slice json
     credentials->source_field = json_find_text(json_find(source, "format"),
                                                "subject_token_field_name", &credentials->arena);
     return 0;
-}
-
-static bool is_url(struct slice text)
-{
-    struct endpoint endpoint;
-    return text.length <= BOUND_TARGET && endpoint_of_url(text, &endpoint);
 }
 
 static int read_external(struct google_credentials *credentials, struct slice json,
@@ -149,8 +153,8 @@ static void add_header(const struct google_credentials *credentials, struct enco
 
 /* The audience is that of Google's own clients, on other endpoints, too. The token begins in the
  * past, because clocks differ. */
-static void add_claims(const struct google_credentials *credentials, uint64_t now_ms,
-                       struct encoder *out)
+static void add_claims(const struct google_credentials *credentials, struct slice id_audience,
+                       uint64_t now_ms, struct encoder *out)
 {
     enum { CLOCK_ERROR_SECONDS = 10 };
     uint64_t from = now_ms / 1000u - CLOCK_ERROR_SECONDS;
@@ -159,7 +163,10 @@ static void add_claims(const struct google_credentials *credentials, uint64_t no
     json_write_begin(&json, '{');
     json_member_text(&json, "iss", credentials->client_email);
     json_member_text(&json, "sub", credentials->client_email);
-    json_member_string(&json, "aud", "https://pubsub.googleapis.com/");
+    json_member_string(&json, "aud",
+                       id_audience.length > 0 ? token_endpoint : "https://pubsub.googleapis.com/");
+    if (id_audience.length > 0)
+        json_member_text(&json, "target_audience", id_audience);
     json_member_u64(&json, "iat", from);
     json_member_u64(&json, "exp", from + GOOGLE_TOKEN_SECONDS);
     json_write_end(&json, '}');
@@ -167,15 +174,15 @@ static void add_claims(const struct google_credentials *credentials, uint64_t no
     encoder_close(&claims);
 }
 
-bool google_credentials_sign(const struct google_credentials *credentials, uint64_t now_ms,
-                             struct encoder *out)
+static bool sign(const struct google_credentials *credentials, struct slice id_audience,
+                 uint64_t now_ms, struct encoder *out)
 {
     uint8_t signature[1024];
     size_t length = sizeof signature;
     size_t from = out->length;
     add_header(credentials, out);
     encoder_u8(out, '.');
-    add_claims(credentials, now_ms, out);
+    add_claims(credentials, id_audience, now_ms, out);
     EVP_MD_CTX *context = EVP_MD_CTX_new();
     bool signs =
         context != NULL &&
@@ -187,6 +194,21 @@ bool google_credentials_sign(const struct google_credentials *credentials, uint6
     if (signs)
         add_base64(out, slice_of(signature, length));
     return signs;
+}
+
+bool google_credentials_sign(const struct google_credentials *credentials, uint64_t now_ms,
+                             struct encoder *out)
+{
+    return sign(credentials, slice_of(NULL, 0), now_ms, out);
+}
+
+/* A signed token needs no escapes in a form. */
+bool google_credentials_id_form(const struct google_credentials *credentials, struct slice audience,
+                                uint64_t now_ms, struct encoder *out)
+{
+    form_add(out, "grant_type", slice_text("urn:ietf:params:oauth:grant-type:jwt-bearer"));
+    form_add(out, "assertion", slice_text(""));
+    return sign(credentials, audience, now_ms, out);
 }
 
 /* ---- Exchanging (RFC 8693) ---- */

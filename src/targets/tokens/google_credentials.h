@@ -20,6 +20,7 @@ enum { GOOGLE_TOKEN_SECONDS = 3600 };
 struct google_credentials {
     struct arena arena;   /* Behind all texts, which end with a NUL. */
     struct slice project; /* Empty: not in the file. */
+    struct slice token_url;
     /* service_account; key is NULL for other types. */
     struct evp_pkey_st *key;
     struct slice client_email;
@@ -27,7 +28,6 @@ struct google_credentials {
     /* external_account */
     struct slice audience;
     struct slice subject_token_type;
-    struct slice token_url;
     struct slice impersonation_url; /* Empty: none. */
     struct slice source_file;
     struct slice source_field; /* In a JSON file; empty: the file is the token. */
@@ -43,6 +43,9 @@ void google_credentials_close(struct google_credentials *credentials);
  * false if signing fails. */
 bool google_credentials_sign(const struct google_credentials *credentials, uint64_t now_ms,
                              struct encoder *out);
+/* Adds the form that asks token_url for an ID token with this audience. Returns false likewise. */
+bool google_credentials_id_form(const struct google_credentials *credentials, struct slice audience,
+                                uint64_t now_ms, struct encoder *out);
 
 /* Finds the token in the text of source_file. */
 int google_credentials_subject(struct google_credentials *credentials, struct slice text,

@@ -1,6 +1,7 @@
 #include "google_token.h"
 
 #include "base/clock.h"
+#include "base/hex.h"
 #include "base/json_find.h"
 #include "base/logger.h"
 #include "base/setting_text.h"
@@ -21,11 +22,12 @@ enum {
     PROBLEM_SIZE = 512,
 };
 
-static const char metadata_path[] = "/computeMetadata/v1/instance/service-accounts/default/token";
+static const char metadata_path[] = "/computeMetadata/v1/instance/service-accounts/default/";
 
 struct google_token {
     struct google_token_parts parts;
     const char *shown; /* The source, unless it may be a secret. */
+    struct encoder audience;
     struct token_cache cache;
     char problem[PROBLEM_SIZE]; /* Why there is no token. */
 
@@ -58,8 +60,8 @@ static void fail(struct google_token *token, const char *what, const char *why)
     token_cache_fail(&token->cache, clock_ms());
     snprintf(token->problem, sizeof token->problem, "no credentials for Google Cloud: %s: %s", what,
              why);
-    LOG_WARN("pubsub", "no credentials for Google Cloud", FIELD_TEXT("source", what),
-             FIELD_TEXT("error", why));
+    LOG_WARN(token->audience.length > 0 ? "delivery" : "pubsub", "no credentials for Google Cloud",
+             FIELD_TEXT("source", what), FIELD_TEXT("error", why));
     end(token);
 }
 
@@ -81,10 +83,13 @@ static void ask_metadata(struct google_token *token)
 {
     static const char *const headers[] = {"Metadata-Flavor: Google", NULL};
     const char *host = setting_text_variable("GCE_METADATA_HOST", false);
-    char url[400];
-    snprintf(url, sizeof url, "http://%.255s%s", host != NULL ? host : "metadata.google.internal",
-             metadata_path);
-    begin_call(token, HTTP_GET, url, slice_of(NULL, 0), headers);
+    struct encoder url = {0};
+    encoder_print(&url, "http://%.255s%s%s", host != NULL ? host : "metadata.google.internal",
+                  metadata_path,
+                  token->audience.length > 0 ? "identity?format=full&audience=" : "token");
+    percent_encode(&url, encoder_slice(&token->audience));
+    begin_call(token, HTTP_GET, encoder_text(&url), slice_of(NULL, 0), headers);
+    encoder_close(&url);
 }
 
 static void exchange_token(struct google_token *token)
@@ -118,9 +123,13 @@ static void on_answer(struct http_call *call)
     struct google_token *token = container_of(call, struct google_token, call.call);
     struct arena arena = {0};
     struct token_answer answer;
-    token_answer_read(&answer, &call->exchange.attempt, encoder_slice(&token->call.answer),
-                      token->impersonating ? "accessToken" : "access_token", slice_of(NULL, 0),
-                      &arena);
+    if (token->audience.length > 0)
+        token_answer_read_id(&answer, &call->exchange.attempt, encoder_slice(&token->call.answer),
+                             clock_wall_ms(), &arena);
+    else
+        token_answer_read(&answer, &call->exchange.attempt, encoder_slice(&token->call.answer),
+                          token->impersonating ? "accessToken" : "access_token", slice_of(NULL, 0),
+                          &arena);
     if (answer.token.length == 0)
         fail(token, call->exchange.url, answer.why);
     else if (!token->impersonating && token->credentials.impersonation_url.length > 0)
@@ -194,6 +203,14 @@ static int load_subject(struct google_token *token)
     return rc;
 }
 
+static bool sign(struct google_token *token)
+{
+    return token->audience.length > 0
+               ? google_credentials_id_form(&token->credentials, encoder_slice(&token->audience),
+                                            clock_wall_ms(), &token->made)
+               : google_credentials_sign(&token->credentials, clock_wall_ms(), &token->made);
+}
+
 static void load(uv_work_t *work)
 {
     struct google_token *token = container_of(work, struct google_token, work);
@@ -204,9 +221,13 @@ static void load(uv_work_t *work)
     int rc = read_source(token->parts.source, &text, &token->error);
     if (rc == 0)
         rc = google_credentials_read(credentials, encoder_slice(&text), &token->error);
-    if (rc == 0 && credentials->key == NULL)
+    if (rc == 0 && credentials->key == NULL && token->audience.length > 0)
+        rc =
+            error_set(&token->error, ERR_INVALID,
+                      "google_audience needs the key of a service account, or the metadata server");
+    else if (rc == 0 && credentials->key == NULL)
         rc = load_subject(token);
-    else if (rc == 0 && !google_credentials_sign(credentials, clock_wall_ms(), &token->made))
+    else if (rc == 0 && !sign(token))
         rc = error_set(&token->error, ERR_INVALID, "its private_key cannot sign (RS256)");
     token->error.code = rc;
     encoder_close(&text);
@@ -219,6 +240,7 @@ static void free_token(struct google_token *token)
     google_credentials_close(&token->credentials);
     token_call_close(&token->call);
     encoder_close(&token->made);
+    encoder_close(&token->audience);
     encoder_close(&token->authorization);
     token_cache_close(&token->cache);
     free(token);
@@ -234,7 +256,7 @@ static void on_loaded(uv_work_t *work, int status)
         free_token(token);
     else if (token->error.code != 0)
         fail(token, token->shown, token->error.text);
-    else if (token->credentials.key != NULL)
+    else if (token->credentials.key != NULL && token->audience.length == 0)
         succeed(token, encoder_slice(&token->made), GOOGLE_TOKEN_SECONDS);
     else
         exchange_token(token);
@@ -275,6 +297,7 @@ struct google_token *google_token_new(const struct google_token_parts *parts)
 {
     struct google_token *token = memory_new_zeroed(1, sizeof *token);
     token->parts = *parts;
+    encoder_bytes(&token->audience, parts->audience);
     token->shown = is_content(parts->source) ? "the JSON in --pubsub-credentials"
                                              : setting_text_shown_path(parts->source);
     struct http_rules rules = {.ca_store = parts->ca_store};

@@ -5,6 +5,7 @@
  *     service_account    signs a token with the key of the file
  *     external_account   exchanges the token of another system
  *
+ * With an audience it is an ID token, which Google signs; an external_account gets none.
  * Files are read anew for each token, so that they may change.
  * Thread: the loop; files are read on libuv's pool. */
 #ifndef POSTOFFICE_TARGETS_GOOGLE_TOKEN_H
@@ -23,6 +24,7 @@ struct google_token_parts {
     struct ca_store *ca_store;
     const struct target_proxy *proxy; /* NULL: none. May change. */
     const char *source;               /* A file, or GOOGLE_METADATA. Borrowed. */
+    struct slice audience;            /* Copied. Empty: the token is for Pub/Sub. */
     /* There is a token now, or a reason why there is none. */
     void (*changed)(void *context);
     void *context;

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/table.h"
+#include "google_token.h"
 #include "oauth_request.h"
 #include "storage/model/command.h"
 #include "token_answer.h"
@@ -32,7 +33,8 @@ struct oauth_token {
     struct arena texts;
     struct publisher_options options; /* Those that get a token; in `texts`. */
     struct token_cache cache;
-    struct fetch *fetch; /* NULL: none. */
+    struct fetch *fetch;         /* NULL: none. */
+    struct google_token *google; /* In place of these two; may be NULL. */
     TAILQ_HEAD(, oauth_wait) waiting;
     TAILQ_ENTRY(oauth_token) failed_link;
     bool is_failed; /* Those who wait are told next turn. */
@@ -51,6 +53,7 @@ struct oauth_tokens {
     uint64_t next_sweep_ms;
     struct failed_list failed;
     uv_timer_t next_turn; /* Active unless `failed` is empty. */
+    uint32_t open_count;  /* The timer, and the tokens of Google. */
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -98,17 +101,34 @@ static void forget_failure(struct oauth_token *token)
     token->is_failed = false;
 }
 
+/* Returns the header. Without one, *ret_is_awaited says whether it is on its way. */
+static const char *ask_google(struct oauth_token *token, bool *ret_is_awaited)
+{
+    const char *header = token->google == NULL ? NULL : google_token_header(token->google);
+    const char *problem = token->google == NULL
+                              ? "no credentials for Google Cloud: google_audience needs a node "
+                                "with --pubsub-credentials"
+                              : google_token_problem(token->google);
+    *ret_is_awaited = header == NULL && problem == NULL;
+    token->class = ATTEMPT_CONNECT;
+    if (header == NULL && problem != NULL)
+        snprintf(token->problem, sizeof token->problem, "%s", problem);
+    return header;
+}
+
 static void on_next_turn(uv_timer_t *timer)
 {
     struct oauth_tokens *tokens = timer->data;
     struct oauth_token *token;
     struct oauth_token *last = TAILQ_LAST(&tokens->failed, failed_list);
-    do {
+    for (token = NULL; token != last;) {
         token = TAILQ_FIRST(&tokens->failed);
         forget_failure(token);
-        if (!token->cache.fetching)
-            settle(token, NULL);
-    } while (token != last);
+        bool is_awaited = token->cache.fetching;
+        const char *header = token->google != NULL ? ask_google(token, &is_awaited) : NULL;
+        if (!is_awaited)
+            settle(token, header);
+    }
 }
 
 static void settle_next_turn(struct oauth_token *token)
@@ -216,6 +236,48 @@ static void begin_fetch(struct oauth_token *token, bool plain)
                      options->timeout_seconds * 1000u);
 }
 
+/* ---- Tokens of Google ---- */
+
+static void on_part_closed(void *context)
+{
+    struct oauth_tokens *tokens = context;
+    if (--tokens->open_count > 0)
+        return;
+    void (*closed)(void *) = tokens->closed;
+    void *closed_context = tokens->closed_context;
+    table_close(&tokens->by_publisher);
+    free(tokens);
+    closed(closed_context);
+}
+
+static void on_google_changed(void *context)
+{
+    struct oauth_token *token = context;
+    if (!TAILQ_EMPTY(&token->waiting))
+        settle_next_turn(token);
+}
+
+static void set_audience(struct oauth_token *token, struct slice audience)
+{
+    const struct oauth_tokens_parts *parts = &token->tokens->parts;
+    if (token->google != NULL)
+        google_token_close(token->google, on_part_closed, token->tokens);
+    token->google = NULL;
+    if (audience.length == 0 || parts->google_credentials == NULL)
+        return;
+    token->tokens->open_count++;
+    token->google =
+        google_token_new(&(struct google_token_parts){.loop = parts->loop,
+                                                      .calls = parts->calls,
+                                                      .resolver = parts->resolver,
+                                                      .ca_store = parts->rules->ca_store,
+                                                      .proxy = parts->rules->proxy,
+                                                      .source = parts->google_credentials,
+                                                      .audience = audience,
+                                                      .changed = on_google_changed,
+                                                      .context = token});
+}
+
 /* ---- The tokens of publishers ---- */
 
 static bool same_credentials(const struct publisher_options *a, const struct publisher_options *b)
@@ -223,6 +285,7 @@ static bool same_credentials(const struct publisher_options *a, const struct pub
     return slice_equal(a->oauth_token_url, b->oauth_token_url) &&
            slice_equal(a->oauth_client_id, b->oauth_client_id) &&
            slice_equal(a->oauth_client_secret, b->oauth_client_secret) &&
+           slice_equal(a->google_audience, b->google_audience) &&
            slice_equal(a->oauth_scope, b->oauth_scope) &&
            slice_equal(a->oauth_audience, b->oauth_audience) &&
            a->oauth_auth_method == b->oauth_auth_method &&
@@ -243,7 +306,9 @@ static void set_options(struct oauth_token *token, const struct publisher_option
         .oauth_auth_method = options->oauth_auth_method,
         .client_certificate = options->client_certificate,
         .client_key = options->client_key,
+        .google_audience = options->google_audience,
     };
+    set_audience(token, options->google_audience);
     fetch_free(token->fetch);
     token_cache_close(&token->cache);
     publisher_options_copy(&kept, &texts);
@@ -257,6 +322,7 @@ static void token_free(struct oauth_token *token)
     assert(TAILQ_EMPTY(&token->waiting));
     table_set(&token->tokens->by_publisher, token->publisher_id, NULL);
     forget_failure(token);
+    set_audience(token, slice_of(NULL, 0));
     fetch_free(token->fetch);
     token_cache_close(&token->cache);
     arena_close(&token->texts);
@@ -295,10 +361,24 @@ static struct oauth_token *take(struct oauth_tokens *tokens, uint32_t publisher_
     return token;
 }
 
+static const char *use_google(struct oauth_token *token, struct oauth_wait *wait)
+{
+    bool is_awaited;
+    const char *header = ask_google(token, &is_awaited);
+    if (header != NULL)
+        return header;
+    wait_for(token, wait);
+    if (!is_awaited)
+        settle_next_turn(token);
+    return NULL;
+}
+
 static const char *use(struct oauth_token *token, struct oauth_wait *wait)
 {
     bool must_fetch;
     token->used_ms = clock_ms();
+    if (token->options.google_audience.length > 0)
+        return use_google(token, wait);
     enum token_state state = token_cache_use(&token->cache, token->used_ms, &must_fetch);
     if (must_fetch)
         begin_fetch(token, token->plain);
@@ -320,7 +400,9 @@ const char *oauth_tokens_replace(struct oauth_tokens *tokens, uint32_t publisher
                                  const char *header, struct oauth_wait *wait)
 {
     struct oauth_token *token = table_get(&tokens->by_publisher, publisher_id);
-    if (token == NULL || !token_cache_refused(&token->cache, header, clock_ms()))
+    if (token == NULL ||
+        !(token->google != NULL ? google_token_refused(token->google, header)
+                                : token_cache_refused(&token->cache, header, clock_ms())))
         return header;
     return use(token, wait);
 }
@@ -340,6 +422,7 @@ struct oauth_tokens *oauth_tokens_new(const struct oauth_tokens_parts *parts)
 {
     struct oauth_tokens *tokens = memory_new_zeroed(1, sizeof *tokens);
     tokens->parts = *parts;
+    tokens->open_count = 1;
     TAILQ_INIT(&tokens->failed);
     uv_timer_init(parts->loop, &tokens->next_turn);
     tokens->next_turn.data = tokens;
@@ -348,12 +431,7 @@ struct oauth_tokens *oauth_tokens_new(const struct oauth_tokens_parts *parts)
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    struct oauth_tokens *tokens = handle->data;
-    void (*closed)(void *) = tokens->closed;
-    void *context = tokens->closed_context;
-    table_close(&tokens->by_publisher);
-    free(tokens);
-    closed(context);
+    on_part_closed(handle->data);
 }
 
 void oauth_tokens_close(struct oauth_tokens *tokens, void (*closed)(void *context), void *context)

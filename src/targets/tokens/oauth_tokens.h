@@ -1,5 +1,6 @@
 /* oauth_tokens.h - the tokens with which publishers are allowed to send to their targets, fetched
- * from token servers by client credentials (RFC 6749, section 4.4).
+ * from token servers by client credentials (RFC 6749, section 4.4), or from Google for a
+ * google_audience (google_token.h).
  *
  * A publisher's token is fetched when it is first needed, once for all requests that wait for it,
  * and renewed before it expires while requests go on using the old one (token_cache.h). Changed
@@ -18,6 +19,7 @@ struct oauth_tokens_parts {
     struct curl_loop *calls; /* Its transfers end in http_exchange_curl_finished(). */
     struct resolver *resolver;
     const struct http_rules *rules; /* allows() is not asked. */
+    const char *google_credentials; /* NULL: none. */
 };
 
 /* Why there is no token. */

@@ -1,5 +1,6 @@
 #include "token_answer.h"
 
+#include "base/base64.h"
 #include "base/json_find.h"
 #include "base/json_scan.h"
 #include "token_cache.h"
@@ -121,4 +122,42 @@ void token_answer_read(struct token_answer *answer, const struct attempt *attemp
         snprintf(answer->why, sizeof answer->why, "the answer holds no usable token");
     else
         answer->token = token;
+}
+
+/* Returns the claim `exp` of a JSON Web Token; 0: it has none. */
+static uint64_t expiry_of(struct slice token, struct arena *arena)
+{
+    uint8_t *text = arena_take(arena, token.length);
+    uint8_t *claims = arena_take(arena, base64_size(token.length));
+    size_t length = 0;
+    uint64_t seconds = 0;
+    for (size_t i = 0, dots = 0; i < token.length; i++) {
+        uint8_t byte = token.data[i];
+        if (byte == '.')
+            dots++;
+        else if (dots == 1)
+            text[length++] = byte == '-' ? '+' : byte == '_' ? '/' : byte;
+    }
+    if (!base64_decode(slice_of(text, length), claims, &length))
+        return 0;
+    const struct json_value claim = {.kind = KIND_NUMBER,
+                                     .span = json_find(slice_of(claims, length), "exp")};
+    return claim.span.length > 0 && json_value_u64(&claim, &seconds) ? seconds : 0;
+}
+
+void token_answer_read_id(struct token_answer *answer, const struct attempt *attempt,
+                          struct slice body, uint64_t now_ms, struct arena *arena)
+{
+    enum { SECONDS_MIN = 60 }; /* This clock may be ahead. */
+    token_answer_read(answer, attempt, body, "id_token", slice_of(NULL, 0), arena);
+    if (attempt->class != ATTEMPT_OK)
+        return;
+    while (body.length > 0 && body.data[body.length - 1] <= ' ')
+        body.length--;
+    struct slice token = answer->token.length > 0 ? answer->token : body;
+    uint64_t expiry = is_token(token) ? expiry_of(token, arena) : 0;
+    uint64_t seconds = expiry > now_ms / 1000 + SECONDS_MIN ? expiry - now_ms / 1000 : SECONDS_MIN;
+    answer->token = expiry != 0 ? token : slice_of(NULL, 0);
+    answer->seconds = seconds < TOKEN_SECONDS ? seconds : TOKEN_SECONDS;
+    snprintf(answer->why, sizeof answer->why, "the answer holds no ID token");
 }

@@ -20,4 +20,9 @@ void token_answer_read(struct token_answer *answer, const struct attempt *attemp
                        struct slice body, const char *member, struct slice secret,
                        struct arena *arena);
 
+/* Reads an ID token: the member id_token, or the whole body as the metadata server sends it. Its
+ * lifetime is that of its own claim `exp`. */
+void token_answer_read_id(struct token_answer *answer, const struct attempt *attempt,
+                          struct slice body, uint64_t now_ms, struct arena *arena);
+
 #endif

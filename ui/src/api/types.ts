@@ -1487,6 +1487,12 @@ export interface components {
             client_certificate?: string | null;
             /** @description The private key of client_certificate, in PEM, without a passphrase. */
             client_key?: string | null;
+            /** @description The body of each request: the text of a JSON document whose strings may hold {{POINTER}}, a JSON Pointer into the envelope of the message. */
+            body_template?: string | null;
+            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
+            ca_certificate?: string | null;
+            /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
+            google_audience?: string | null;
             /** @description Where a token for the target is fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with basic_auth, bearer_token or a header authorization. null removes the other options of OAuth, too. */
             oauth_token_url?: string | null;
             oauth_client_id?: string | null;
@@ -1583,6 +1589,12 @@ export interface components {
             client_certificate?: string | null;
             /** @description The private key of client_certificate, in PEM, without a passphrase. */
             client_key?: string | null;
+            /** @description The body of each request: the text of a JSON document whose strings may hold {{POINTER}}, a JSON Pointer into the envelope of the message. */
+            body_template?: string | null;
+            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
+            ca_certificate?: string | null;
+            /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
+            google_audience?: string | null;
             /** @description Where a token for the target is fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with basic_auth, bearer_token or a header authorization. null removes the other options of OAuth, too. */
             oauth_token_url?: string | null;
             oauth_client_id?: string | null;
@@ -1700,6 +1712,9 @@ export interface components {
             } | null;
             /** @description `***` if it is set. */
             client_key: string | null;
+            body_template?: string | null;
+            ca_certificate?: string | null;
+            google_audience?: string | null;
             oauth_token_url: string | null;
             oauth_client_id: string | null;
             /** @description `***` if it is set. */
@@ -1755,6 +1770,8 @@ export interface components {
             /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
             host?: string;
             name?: string | null;
+            /** @description Only in the answer to a test: what body_template has made of it. */
+            test_body?: string | null;
             /** @description Only in the answer to a test. */
             test?: components["schemas"]["Attempt"];
         };

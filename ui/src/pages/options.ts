@@ -213,6 +213,13 @@ export const publisherOptions: Option[] = [
         ],
     },
     {
+        name: 'body_template',
+        label: 'Template of the request',
+        hint: 'JSON that is sent in place of the payload. Its strings may hold JSON pointers into the envelope.',
+        kind: 'code',
+        example: '{"text": "Order {{/payload/id}} is paid"}',
+    },
+    {
         name: 'headers',
         label: 'Headers',
         hint: 'One a line, sent with each request. Values are never shown again: *** keeps one.',
@@ -243,6 +250,18 @@ export const publisherOptions: Option[] = [
         label: 'Key of the client certificate',
         hint: 'PEM, without a passphrase. Never shown again.',
         kind: 'pem',
+    },
+    {
+        name: 'ca_certificate',
+        label: 'Trusted certificate',
+        hint: 'For an https endpoint with a certificate of its own: that one or its authority, in PEM.',
+        kind: 'code',
+    },
+    {
+        name: 'google_audience',
+        label: 'Google audience',
+        hint: 'The URL of a private Cloud Run service. Requests carry an ID token of the node’s Google account.',
+        kind: 'text',
     },
     {
         name: 'oauth_token_url',

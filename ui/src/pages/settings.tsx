@@ -54,7 +54,7 @@ export function Settings(props: { publisher: Publisher }) {
                                 <dd class={text === '' ? 'soft' : undefined}>
                                     {hidden(option.name) ? (
                                         'set, not shown'
-                                    ) : option.kind === 'json' || option.kind === 'pairs' ? (
+                                    ) : option.kind === 'json' || option.kind === 'code' || option.kind === 'pairs' ? (
                                         <code>{text === '' ? 'none' : text}</code>
                                     ) : (
                                         <bdi>{choice?.[1] ?? (text === '' ? unset : text)}</bdi>

@@ -11,7 +11,7 @@ export interface Option {
     name: string
     label: string
     hint?: string
-    kind: 'text' | 'number' | 'choice' | 'switch' | 'lines' | 'pairs' | 'json' | 'types' | 'password' | 'pem'
+    kind: 'text' | 'number' | 'choice' | 'switch' | 'lines' | 'pairs' | 'json' | 'code' | 'types' | 'password' | 'pem'
     /** The default, as the placeholder. */
     usual?: string
     /** It follows the hint: as a placeholder it would pass for the default. */
@@ -175,7 +175,7 @@ function Input(props: {
             />
         )
     }
-    if (['lines', 'pairs', 'json', 'types', 'pem'].includes(option.kind)) {
+    if (['lines', 'pairs', 'json', 'code', 'types', 'pem'].includes(option.kind)) {
         return (
             <textarea
                 {...given}

@@ -81,6 +81,19 @@ test('a test request shows what the target says', async (t) => {
     await press(page, 'Close')
 })
 
+test('a test shows what the template makes of a payload', async (t) => {
+    const { cluster, receiver } = await world()
+    await cluster.api('POST', '/api/topics', { name: 'chats' })
+    const body_template = '{"text": "Order {{/payload/id}}"}'
+    const made = await cluster.api('POST', '/api/publishers', { topic: 'chats', target: `${receiver.url}/chat`, body_template })
+    const page = await visit(t, `publishers/${made.id}`, { as: 'operate' })
+    await press(page, 'Test')
+    await says(page, '{"text": "Order "}')
+    await page.getByLabel('Payload of the next test').fill('{"id": 7}')
+    await press(page, 'Test again')
+    await says(page, '{"text": "Order 7"}')
+})
+
 test('a new secret is shown once, and signs', async (t) => {
     const { made } = await world()
     const page = await visit(t, `publishers/${made.mailer.id}/settings`, { as: 'operate' })

@@ -1,0 +1,22 @@
+/* json_template.h - a JSON document whose strings may hold placeholders, {{POINTER}}, which are
+ * filled from another document.
+ *
+ * A string that is only a placeholder becomes the value, byte for byte. Within other text the value
+ * is inserted as text. What is missing is null, or empty within text. Values are never searched for
+ * placeholders, and braces that the template escapes (\u007b) begin none.
+ * Thread: any. */
+#ifndef POSTOFFICE_BASE_JSON_TEMPLATE_H
+#define POSTOFFICE_BASE_JSON_TEMPLATE_H
+
+#include "base/codec.h"
+
+/* Returns NULL, or what is wrong at this offset in bytes. */
+const char *json_template_check(struct slice text, size_t *ret_offset);
+
+/* Appends the filled template. Returns false, and appends nothing, if that would be more than
+ * bytes_max or the template is not valid. The values are read once for each level of the pointers,
+ * however many placeholders there are. */
+bool json_template_fill(struct slice text, struct slice values, size_t bytes_max,
+                        struct encoder *out);
+
+#endif

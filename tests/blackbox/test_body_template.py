@@ -1,0 +1,74 @@
+"""A publisher's body_template. Its grammar: tests/unit/base/test_json_template.c."""
+
+import base64
+import hmac
+import json
+
+import pytest
+
+from node import run_program
+from puller import fetch, settle
+from test_client_certificates import faults_of
+from test_feature_level import wait_level
+
+pytestmark = pytest.mark.sanitize
+
+TEMPLATE = '{"text": "{{/topic}}: {{/payload/who}}{{/no}}", "total": "{{/payload/total}}"}'
+
+
+@pytest.fixture
+def orders(node):
+    wait_level(node)
+    node.topic()
+    return node
+
+
+def test_push_and_pull_get_the_filled_template_with_its_signature(orders, receiver):
+    key = b"k" * 32
+    secret = "whsec_" + base64.b64encode(key).decode()
+    for target in (receiver.url, "pull://anonymous/hook"):
+        orders.publisher(target, body_template=TEMPLATE, secret=secret)
+    orders.kill()
+    orders.start().publish({"who": '", "{{/id}}', "total": 10**30 + 1})
+    [request] = receiver.wait_requests(1)
+    assert json.loads(request.body) == {"text": 'orders: ", "{{/id}}', "total": 10**30 + 1}
+    signed = f"{request.headers['webhook-id']}.{request.headers['webhook-timestamp']}."
+    digest = hmac.digest(key, signed.encode() + request.body, "sha256")
+    assert request.headers["webhook-signature"] == "v1," + base64.b64encode(digest).decode()
+    assert fetch(orders)[0]["body"].encode() == request.body
+
+
+@pytest.mark.parametrize("way", ["push", "pull"])
+def test_a_result_above_the_limit_fails_its_message_alone(orders, receiver, way):
+    target = receiver.url if way == "push" else "pull://anonymous/hook"
+    orders.publisher(target, body_template=json.dumps(["{{/payload}}"] * 1000))
+    large = [orders.publish("x" * 2000)["id"] for _ in range(8)]
+    small = orders.publish(1)["id"]
+    if way == "pull":
+        settle(orders, fetch(orders))
+    orders.wait_state(small, "delivered")
+    for each in large:
+        assert "more than 1 MiB" in json.dumps(orders.wait_state(each, "dead"))
+
+
+def test_a_test_shows_the_body(orders, receiver):
+    made = run_program("publisher", "create", "-t", "orders", "--target", receiver.url,
+                       "--body-template", "\ufeff" + TEMPLATE, "--url", orders.url)
+    assert made.returncode == 0, made
+    shown = run_program("publisher", "test", "1", '{"total": 1.50}', "--url", orders.url).stdout
+    assert receiver.requests[0].body == b'{"text": "orders: ", "total": 1.50}'
+    assert receiver.requests[0].body.decode() in shown
+
+
+def test_a_bad_template_or_publisher_is_refused(orders):
+    for options, words in [
+        ({"body_template": '{\n"é": "{{id}}"}'}, "line 2, column 7: a JSON pointer"),
+        ({"body_template": '{"a": {{/id}}}'}, "line 1, column 8"),
+        ({"body_template": json.dumps("x" * 16384)}, "16384"),
+        ({"body_format": "envelope"}, "body_format"),
+        ({"type": "postoffice"}, "type http"),
+        ({"type": "pubsub", "target": "projects/shop-1/topics/orders"}, "type http"),
+    ]:
+        body = {"topic": "orders", "target": "http://127.0.0.1:9/api/topics/a", "active": False,
+                "body_template": TEMPLATE, **options}
+        assert words in faults_of(orders.post("/api/publishers", body))["body_template"]

@@ -1,0 +1,76 @@
+"""A publisher that trusts its endpoint's own certificate, and those beside it that do not."""
+
+import pytest
+
+from certificates import Authority
+from raw_receiver import RawReceiver, read_request
+from test_client_certificates import faults_of
+from test_customers import limited, new_token, patch
+from test_feature_level import wait_level
+
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
+
+@pytest.fixture(scope="module")
+def own(tmp_path_factory):
+    return Authority(tmp_path_factory.mktemp("own"))
+
+
+@pytest.fixture
+def endpoint(request):
+    def start(tls, header=b"keep-alive: timeout=30"):
+        def serve(connection, _number):
+            with connection.makefile("rb") as stream:
+                while read_request(stream) is not None:
+                    connection.sendall(b"HTTP/1.1 204 No Content\r\n%s\r\n\r\n" % header)
+
+        receiver = RawReceiver(serve, tls=tls)
+        request.addfinalizer(receiver.close)
+        return receiver.url
+
+    return start
+
+
+def failure(node, publisher):
+    return node.post(f"/api/publishers/{publisher}/test", {}).json()["data"]["test"]["class"]
+
+
+@pytest.mark.parametrize("header", [b"keep-alive: timeout=30", b"connection: close"])
+def test_no_connection_or_session_carries_trust_over(trusting, authority, own, endpoint, name, header):
+    """The node trusts `authority`. libcurl itself sends to the second path."""
+    wait_level(trusting)
+    trusting.topic(name)
+    trusts = {"/a": None, "/./b": None, "/c": own, "/d": authority}
+    for issuer in (own, authority):
+        url = endpoint(issuer.server("localhost"), header)
+        expected = {}
+        for path, trusted in trusts.items():
+            pem = trusted and trusted.file.read_text()
+            made = trusting.publisher(url + path, name, ca_certificate=pem)
+            expected[made["id"]] = None if (trusted or authority) is issuer else "tls"
+        for publisher in [*expected, *reversed(expected), *expected]:
+            assert failure(trusting, publisher) == expected[publisher]
+
+
+def test_the_name_is_still_checked(trusting, own, endpoint, name):
+    wait_level(trusting)
+    trusting.topic(name)
+    made = trusting.publisher(endpoint(own.server("other")), name, ca_certificate=own.file.read_text())
+    assert failure(trusting, made["id"]) == "tls"
+
+
+def test_a_customer_sets_it_but_not_for_stored_credentials(node, own, endpoint):
+    wait_level(node)
+    node.topic()
+    node.token = new_token(node, "boss", "admin")
+    customer = limited(node, "orders")
+    url, pem = endpoint(own.server("localhost")), own.file.read_text()
+    key = own.issue("any")[1].read_text()
+    made = customer.publisher(url, ca_certificate=key + "\ufeff" + pem.replace("\n", "\r\n"))
+    assert made["ca_certificate"] == pem
+    node.wait_state(node.publish(1)["id"], "delivered")
+    assert "no certificate" in faults_of(patch(node, 1, ca_certificate=key))["ca_certificate"]
+    assert "https://" in patch(node, 1, target="http://127.0.0.1:9/").body.decode()
+    vendors = node.publisher(url + "/vendor", bearer_token="secret")["id"]
+    refused = patch(customer, vendors, ca_certificate=pem)
+    assert refused.status >= 400 and b"bearer_token" in refused.body
