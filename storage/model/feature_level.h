@@ -38,7 +38,7 @@
  *                     former targets, and an answer's headers in attempts; asking the leader for its index
  *     7      0.6.0    names of publishers; former publishers, and new ones that follow them;
  *                     a retry at all publishers that leaves discarded deliveries alone;
- *                     hashed public ids (id_space.h); the role pull; of_customer in the audit;
+ *                     hashed public ids (id_space.h); the role pull; of_customer in the history;
  *                     requests whose room is made afterwards; a window of idempotency keys,
  *                     and a limit of them that grows with the disk;
  *                     body_template, ca_certificate and google_audience of publishers
