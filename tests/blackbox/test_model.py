@@ -396,7 +396,7 @@ class Life(RuleBasedStateMachine):
             if deletes:
                 self.delete_publisher(pick=pick)
         for each, entry in self.entries.items():
-            name = f"{self.name}.{each.id}" if named else None
+            name = f"{self.name}-publisher-{each.id}" if named else None
             entry.update(name=name, filter=filter_of(each), active=not each.paused)
         for each in self.deleted:
             self.checker.earlier[each] = len(self.checker.targets[each].accepted())
