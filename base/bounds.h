@@ -174,6 +174,8 @@ enum {
     BOUND_ANSWER_HEADER_BYTES = 4096,
     /* Former targets of a publisher, which its row keeps to tell where old attempts went. */
     BOUND_FORMER_TARGETS = 8,
+    /* Former names and targets of a topic's publishers. They are one row, which each change writes. */
+    BOUND_FORMER_PUBLISHERS = 1000,
     /* Classes and statuses by which one publisher's failures are counted, some hundred bytes each:
      * targets answer with a few, whatever is wrong. */
     BOUND_FAILURE_KINDS = 32,
@@ -253,6 +255,8 @@ enum {
     /* Replays that are kept: whoever deletes a publisher reads all of them. Those that run are kept
      * beyond it. */
     BOUND_REPLAYS = 1000,
+    /* Messages that a replay queues ahead of their sending: a cancelled one still sends so many. */
+    BOUND_REPLAY_AHEAD = 1000,
     /* What has happened, some hundred bytes each: changes, and as many circuits that opened or
      * closed. All are looked at for a search. */
     BOUND_HISTORY_ROWS = 50 * 1000,

@@ -10,7 +10,7 @@ enum {
     REPLAY_MESSAGES = 512, /* Of one command. */
     /* Each step waits for two syncs, and a full disk waits for the discard. */
     DISCARD_MESSAGES = 8 * REPLAY_MESSAGES,
-    REPLAY_ROOM_MIN = REPLAY_AHEAD_MAX / 4, /* A smaller step is not worth its syncs. */
+    REPLAY_ROOM_MIN = BOUND_REPLAY_AHEAD / 4, /* A smaller step is not worth its syncs. */
     REPLAY_REST_MS_MAX = 1000,
 };
 

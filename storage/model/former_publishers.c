@@ -69,7 +69,7 @@ static uint32_t append_needed(struct encoder *out, struct slice own, struct slic
 static void append_newest(struct encoder *out, struct slice list, uint32_t count)
 {
     struct former_publisher entry, forgotten = {0};
-    for (; count > FORMER_PUBLISHERS_MAX && former_publishers_next(&list, &entry) == 0; count--)
+    for (; count > BOUND_FORMER_PUBLISHERS && former_publishers_next(&list, &entry) == 0; count--)
         if (entry.end != 0)
             forgotten =
                 (struct former_publisher){.id = entry.id, .type = entry.type, .end = entry.end};

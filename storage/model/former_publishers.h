@@ -7,11 +7,10 @@
 #ifndef POSTOFFICE_MODEL_FORMER_PUBLISHERS_H
 #define POSTOFFICE_MODEL_FORMER_PUBLISHERS_H
 
+#include "base/bounds.h"
 #include "base/codec.h"
 #include "base/memory.h"
 #include "model.h"
-
-enum { FORMER_PUBLISHERS_MAX = 1000 }; /* They are one row, which each change writes. */
 
 struct former_publisher {
     uint32_t id;

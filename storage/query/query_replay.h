@@ -7,8 +7,6 @@
 
 #include "storage/query/query.h"
 
-enum { REPLAY_AHEAD_MAX = 1000 }; /* A cancelled replay still sends so many. */
-
 /* Returns whether a user has asked to send messages again. What a link replays for a restored centre
  * is queued at once, so that it stays ahead of newer messages. */
 bool replay_is_paced(const struct replay *replay);
@@ -24,7 +22,7 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
                        uint32_t count_max, size_t bytes_max, struct arena *arena,
                        struct replay_slice *ret, struct error *error);
 
-/* Finds how many further messages a replay may queue: REPLAY_AHEAD_MAX, less those that wait to be
+/* Finds how many further messages a replay may queue: BOUND_REPLAY_AHEAD, less those that wait to be
  * sent. Messages that have failed and wait for their next attempt do not hold up the rest. */
 int query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
                       uint32_t *ret_room, struct error *error);

@@ -32,14 +32,14 @@ int query_replay_room(struct view *view, const struct replay *replay, uint64_t n
 {
     struct progress progress;
     uint64_t unsettled = replay->matched - replay->done;
-    uint64_t most = unsettled < REPLAY_AHEAD_MAX ? unsettled : REPLAY_AHEAD_MAX;
+    uint64_t most = unsettled < BOUND_REPLAY_AHEAD ? unsettled : BOUND_REPLAY_AHEAD;
     int rc = view_progress(view, replay->publisher_id, &progress, error);
     if (rc != 0)
         return rc;
     uint64_t queued = progress.open_count < most ? progress.open_count : most;
     progress_close(&progress);
     rc = count_due(view, replay->publisher_id, now_ms, most, &queued, error);
-    *ret_room = (uint32_t)(REPLAY_AHEAD_MAX - queued);
+    *ret_room = (uint32_t)(BOUND_REPLAY_AHEAD - queued);
     return rc;
 }
 

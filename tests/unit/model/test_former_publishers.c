@@ -32,7 +32,7 @@ static void test_the_last_forgotten_deletion_stands_for_all(void **state)
     struct encoder kept = {0};
     struct former_publisher entry;
     (void)state;
-    for (uint32_t id = 1; id <= FORMER_PUBLISHERS_MAX + 10; id++) {
+    for (uint32_t id = 1; id <= BOUND_FORMER_PUBLISHERS + 10; id++) {
         struct arena arena = {0};
         struct slice list = former_publishers_add(encoder_slice(&kept), id, &old, slice_text(""),
                                                   id % 2 == 1 ? id : 0, &arena);
@@ -44,7 +44,7 @@ static void test_the_last_forgotten_deletion_stands_for_all(void **state)
     assert_null(memmem(list.data, list.length, "secret", 6));
     assert_int_equal(former_publishers_next(&list, &entry), 0);
     assert_true(entry.id == 9 && entry.end == 9 && entry.target.length == 0);
-    for (uint32_t id = 11; id <= FORMER_PUBLISHERS_MAX + 10; id++)
+    for (uint32_t id = 11; id <= BOUND_FORMER_PUBLISHERS + 10; id++)
         assert_true(former_publishers_next(&list, &entry) == 0 && entry.id == id &&
                     entry.target.length > 0);
     assert_int_equal(list.length, 0);
