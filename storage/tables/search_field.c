@@ -31,33 +31,43 @@ static bool holds(struct slice where, struct slice text)
 
 static const char punctuation[] = "{}[]:,";
 
-static bool is_among(uint8_t byte, const char *set)
+static bool is_mark(uint8_t byte)
 {
-    return byte != 0 && strchr(set, byte) != NULL;
+    return byte == '{' || byte == '}' || byte == '[' || byte == ']' || byte == ':' || byte == ',';
+}
+
+static bool is_white(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
 }
 
 /* Appends JSON without the white space around its punctuation. That punctuation becomes bytes that
  * UTF-8 lacks, so that it matches nothing within a string. */
 static void add_compact(struct encoder *out, struct slice json, bool in_string)
 {
-    size_t spaces = 0;
+    if (json.length == 0)
+        return;
+    encoder_bytes(out, json); /* This makes room: the result is no longer. */
+    uint8_t *end = out->data + out->length - json.length;
+    size_t length = 0, spaces = 0;
     bool follows_mark = false;
     for (size_t i = 0; i < json.length; i++) {
         uint8_t byte = json.data[i];
-        bool is_space = !in_string && is_among(byte, " \t\r\n");
+        bool is_space = !in_string && is_white(byte);
         if (is_space && follows_mark)
             continue;
-        follows_mark = !in_string && is_among(byte, punctuation);
+        follows_mark = !in_string && is_mark(byte);
         if (follows_mark) {
-            out->length -= spaces;
+            length -= spaces;
             byte = (uint8_t)(0xf8 + (strchr(punctuation, byte) - punctuation));
         }
         spaces = is_space ? spaces + 1 : 0;
-        encoder_u8(out, byte);
+        end[length++] = byte;
         if (byte == '\\' && i + 1 < json.length)
-            encoder_u8(out, json.data[++i]);
+            end[length++] = json.data[++i];
         in_string ^= byte == '"';
     }
+    out->length -= json.length - length;
 }
 
 /* Returns whether the text has punctuation, and the payload all of its words. Few payloads pass. */
@@ -65,9 +75,9 @@ static bool may_hold_piece(struct slice payload, struct slice text)
 {
     bool has_punctuation = false;
     for (size_t i = 0; i < text.length; i++)
-        has_punctuation |= is_among(text.data[i], punctuation);
+        has_punctuation |= is_mark(text.data[i]);
     for (size_t from = 0, i = 0; has_punctuation && i <= text.length; i++) {
-        if (i < text.length && !is_among(text.data[i], "{}[]:, \t\r\n"))
+        if (i < text.length && !is_mark(text.data[i]) && !is_white(text.data[i]))
             continue;
         if (i > from && !holds(payload, slice_of(text.data + from, i - from)))
             return false;
