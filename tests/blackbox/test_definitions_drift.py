@@ -70,6 +70,13 @@ def test_a_target_belongs_to_the_last_publisher_that_had_it(node, tmp_path):
         change(node, 3, target=entry("c")["target"])
 
 
+def test_a_taken_target_is_refused_without_a_false_hint(node, tmp_path):
+    node.post("/api/publishers", entry("a", name="crm"))
+    node.post("/api/publishers", entry("b"))
+    told = apply(node, tmp_path, {"publishers": [entry("b", name="crm")]}).stderr
+    assert "has already been taken" in told and "postoffice list" not in told
+
+
 def test_a_dry_run_refuses_what_cannot_be_applied(node, tmp_path):
     node.topic("other")
     node.publisher("https://crm.example/", "other", name="crm")

@@ -78,6 +78,8 @@ static const char *find_list(const struct invocation *invocation, const struct a
 static void advise_on_exists(const struct invocation *invocation)
 {
     const char *last = strrchr(invocation->path, ' ');
+    if (last == strchr(invocation->path, ' ')) /* A command such as `apply` is in no group. */
+        return;
     fprintf(stderr, "  `%.*s list' shows it.\n", (int)(last - invocation->path), invocation->path);
 }
 
