@@ -32,9 +32,11 @@ struct replay_work {
     struct replay job; /* With positions instead of ids and times. */
     struct filter *filter;
     bool located;
-    bool more;       /* The count goes on with another slice. */
-    bool has_filter; /* The publisher has one. */
-    uint64_t from;   /* The next position to read. */
+    bool
+        meets_replay; /* The discard also stops messages that are not queued, and so not counted. */
+    bool more;        /* The count goes on with another slice. */
+    bool has_filter;  /* The publisher has one. */
+    uint64_t from;    /* The next position to read. */
     uint64_t matched;
     uint64_t by_state[DELIVERY_FILTERED + 1];
     uint64_t last_id;        /* Of those. */
@@ -147,6 +149,8 @@ static int locate(struct service_read *read, struct view *view, struct error *er
         rc = query_identity(view, &identity, error);
     if (rc == 0)
         replay_cut_at_cursor(&work->job, pipeline.next, pipeline.ahead, identity.level);
+    if (rc == 0 && work->ask.dry_run && work->job.request.action == REPLAY_DISCARD)
+        rc = query_discard_meets_replay(view, &work->job, &work->meets_replay, error);
     work->located = rc == 0;
     work->has_filter = rc == 0 && pipeline.publisher.options.filter.length > 0;
     work->from = work->job.from;
@@ -188,7 +192,12 @@ static int run_slice(struct service_read *read, struct view *view, struct error 
     return rc;
 }
 
-/* A count that is cut short stands for all messages up to the end of the range. */
+static bool is_complete(const struct replay_work *work)
+{
+    return work->from > work->job.upto && !work->meets_replay;
+}
+
+/* A count that is not complete stands for all messages up to the end of the range. */
 static int find_last_id(struct view *view, const struct replay_work *work, uint64_t *ret_id,
                         struct arena *arena, struct error *error)
 {
@@ -196,7 +205,7 @@ static int find_last_id(struct view *view, const struct replay_work *work, uint6
     struct feed_item *items;
     uint32_t count = 0;
     *ret_id = work->last_id;
-    if (work->from > work->job.upto)
+    if (is_complete(work))
         return 0;
     int rc = query_pipeline(view, work->ask.publisher_id, arena, &pipeline, error);
     if (rc == 0)
@@ -224,7 +233,7 @@ static int fill_sample(struct service_read *read, struct view *view, struct erro
     read->result.messages.matched = work->matched;
     read->result.messages.by_state = work->by_state;
     read->result.outside_filter = work->outside_filter;
-    read->result.messages.incomplete = work->from <= work->job.upto;
+    read->result.messages.incomplete = !is_complete(work);
     return rc == 0
                ? find_last_id(view, work, &read->result.messages.last_id, &read->job.arena, error)
                : rc;

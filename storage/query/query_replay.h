@@ -26,6 +26,11 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
  * sent. Messages that have failed and wait for their next attempt do not hold up the rest. */
 int query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
                       uint32_t *ret_room, struct error *error);
+/* Finds whether a discard may also stop messages that a replay has yet to queue. */
+int query_discard_meets_replay(struct view *view, const struct replay *discard, bool *ret_meets,
+                               struct error *error);
+/* Returns whether `discard` would take messages of `replay` in its range if they were queued. */
+bool replay_yields_to(const struct replay *replay, const struct replay *discard);
 /* Finds the topic's first position that a replay has yet to queue; UINT64_MAX: there is none. */
 int query_replays_need(struct view *view, uint32_t topic_id, uint64_t *ret_position,
                        struct error *error);

@@ -43,6 +43,32 @@ int query_replay_room(struct view *view, const struct replay *replay, uint64_t n
     return rc;
 }
 
+bool replay_yields_to(const struct replay *replay, const struct replay *discard)
+{
+    return replay_is_paced(replay) && discard->request.action == REPLAY_DISCARD &&
+           discard->publisher_id == replay->publisher_id &&
+           replay_wants(discard, DELIVERY_RETRYING) && discard->from <= replay->upto &&
+           discard->upto >= replay->cursor;
+}
+
+int query_discard_meets_replay(struct view *view, const struct replay *discard, bool *ret_meets,
+                               struct error *error)
+{
+    struct arena arena = {0};
+    struct replay *replay;
+    uint32_t after = 0, count = 0;
+    int rc = 0;
+    *ret_meets = false;
+    while (!*ret_meets &&
+           (rc = query_replays(view, true, after, 1, &arena, &replay, &count, error)) == 0 &&
+           count > 0) {
+        after = replay->id;
+        *ret_meets = replay_yields_to(replay, discard);
+    }
+    arena_close(&arena);
+    return rc;
+}
+
 int query_replays_need(struct view *view, uint32_t topic_id, uint64_t *ret_position,
                        struct error *error)
 {

@@ -121,6 +121,35 @@ def test_failing_messages_do_not_stop_a_replay_and_it_undoes_no_later_discard(no
     assert node.get("/api/replays/1").json()["data"]["matched"] == AHEAD + 99
 
 
+@pytest.mark.parametrize(
+    ("discards", "sent"),
+    [
+        ([[]], []),
+        (
+            [
+                ["--state=dead", "--force"],
+                ["--key=nobody"],
+                ["--status=500"],
+                ['--filter={"attributes": {"kind": "other"}}'],
+                ["--q=1094"],
+                ["--from=1098"],
+                ["--to=1092"],
+            ],
+            [1093, 1094, 1096, 1097],
+        ),
+    ],
+)
+def test_a_discard_also_stops_what_a_replay_has_not_queued(node, receiver, discards, sent):
+    queued_replay(node, receiver)
+    for flags in discards:
+        good(run_at(node, "publisher", "discard", "1", *flags))
+    node.post("/api/publishers/1/resume")
+    wait_until(lambda: node.get("/api/replays/1").json()["data"]["state"] == "done", "it is done")
+    assert sorted(each.message_id for each in receiver.requests[AHEAD + 100 :]) == sent
+    later = replay(node, **{"from": 1100}).json()["data"]["id"]
+    wait_until(lambda: node.get(f"/api/replays/{later}").json()["data"]["delivered"], "it is sent")
+
+
 def test_a_replay_without_failures_is_only_a_note(node, receiver):
     receiver.behaviour = fail(422)
     node.publisher(receiver.url, dead_statuses=[422], max_in_flight=1, seconds_timeout=600)
