@@ -36,7 +36,7 @@ def failure(node, publisher):
 
 
 @pytest.mark.parametrize("header", [b"keep-alive: timeout=30", b"connection: close"])
-def test_no_connection_or_session_carries_trust_over(trusting, authority, own, endpoint, name, header):
+def test_no_connection_or_session_shares_trust(trusting, authority, own, endpoint, name, header):
     """The node trusts `authority`. libcurl itself sends to the second path."""
     wait_level(trusting)
     trusting.topic(name)
@@ -55,7 +55,8 @@ def test_no_connection_or_session_carries_trust_over(trusting, authority, own, e
 def test_the_name_is_still_checked(trusting, own, endpoint, name):
     wait_level(trusting)
     trusting.topic(name)
-    made = trusting.publisher(endpoint(own.server("other")), name, ca_certificate=own.file.read_text())
+    made = trusting.publisher(endpoint(own.server("other")), name,
+                              ca_certificate=own.file.read_text())
     assert failure(trusting, made["id"]) == "tls"
 
 

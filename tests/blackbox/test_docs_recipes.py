@@ -92,7 +92,7 @@ def test_the_recipes_for_receivers_make_their_publishers(machine, shell, receive
     assert received()[0].body == b'{"text": "Order 7 is paid", "total": 9.90}'
     shell(replace(cloud_run, SERVICE_URL="http://127.0.0.1:8000"))
     tls = f"-quiet -accept 127.0.0.1:8443 -cert {CA} -key key.pem"
-    machine.start(f"(printf 'HTTP/1.1 204 No Content\\r\\n\\r\\n'; sleep 600) | openssl s_server {tls}")
+    machine.start(f"(printf 'HTTP/1.1 204 OK\\r\\n\\r\\n'; sleep 600) | openssl s_server {tls}")
     machine.run("until grep -q ':20FB 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done")
     assert "204" in shell(replace(own, ERP_URL="https://node1.example:8443/"))
 
