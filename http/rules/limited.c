@@ -83,10 +83,16 @@ const char *limited_topic_change(enum role limited, uint64_t default_bytes,
 
 /* ---- Publishers ---- */
 
+enum publisher_type limited_publisher_type(const struct publisher_options *options)
+{
+    return options->google_audience.length > 0 ? PUBLISHER_PUBSUB : options->type;
+}
+
 const char *limited_publisher_use(enum role limited, uint32_t types)
 {
     return limited == ROLE_SUBSCRIBE && (types & ~(1u << PUBLISHER_HTTP)) != 0
-               ? "The role subscribe may do this only for a publisher of type http."
+               ? "The role subscribe may do this only for a publisher of type http without "
+                 "google_audience."
                : NULL;
 }
 

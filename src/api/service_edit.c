@@ -368,8 +368,9 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
     if (field == NULL && !limited_moves_credentials(edit->author.limited, options->type)) {
         field = publisher_secrets_moved(options, &publisher->options, edit->publisher.given,
                                         edit->publisher.options.headers);
-        detail = "must be given again, or removed with null: this token "
-                 "cannot use the stored value for another URL, method or OAuth grant";
+        detail =
+            "must be given again, or removed with null: this token "
+            "cannot use the stored value for another URL, method, ca_certificate or OAuth grant";
     }
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);

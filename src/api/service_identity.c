@@ -124,7 +124,7 @@ static int find_topic(struct service_read *read, struct view *view, struct topic
         rc = query_pipeline(view, publisher_id, arena, &pipeline, error);
     if (rc != 0)
         return rc;
-    read->result.topics.publisher_type = pipeline.publisher.options.type;
+    read->result.topics.publisher_type = limited_publisher_type(&pipeline.publisher.options);
     return query_topic(view, pipeline.publisher.topic_id, arena, topic, error);
 }
 
@@ -154,6 +154,6 @@ uint32_t service_publisher_types(void *context, struct slice name, uint32_t publ
     uint32_t types = 0;
     while (topic != NULL && (each = catalog_next_of_topic(catalog, topic->id, each)) != NULL)
         if (publisher_id == 0 || each->publisher.id == publisher_id)
-            types |= 1u << each->publisher.options.type;
+            types |= 1u << limited_publisher_type(&each->publisher.options);
     return types;
 }
