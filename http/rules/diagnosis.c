@@ -26,12 +26,21 @@ bool diagnosis_holds(const struct diagnosis *diagnosis)
 
 /* ---- The cause ---- */
 
-/* An older failure says nothing about the messages that wait now. Nor does one that has expired. */
+/* A message that does not fit its template or Pub/Sub has the class of a forbidden address. */
+static bool was_unfit(const struct attempt *error)
+{
+    struct slice words = slice_text("never sent:");
+    return error->class == ATTEMPT_POLICY && error->response.length >= words.length &&
+           memcmp(error->response.data, words.data, words.length) == 0;
+}
+
+/* An older failure says nothing about the messages that wait now. Nor does a message that has
+ * expired or was unfit. */
 static bool last_attempt_failed(const struct publisher_counts *counts)
 {
     return counts->last_error_ms > counts->last_delivered_ms &&
            counts->last_error_ms >= counts->oldest_undelivered_ms &&
-           counts->last_error.class != ATTEMPT_EXPIRED;
+           counts->last_error.class != ATTEMPT_EXPIRED && !was_unfit(&counts->last_error);
 }
 
 /* A replay's messages wait like retries, but an error from before it says nothing about them. */
@@ -234,6 +243,8 @@ static const char *remedy(const struct attempt *error)
     if (error->status == 401 || error->status == 403)
         return "Check the publisher's credentials. Behind an inbox, check that the receiver has "
                "its secret.";
+    if (was_unfit(error))
+        return "Discard that message: this publisher cannot send it.";
     if (error->status == 405)
         return "Check the publisher's method and URL.";
     if (error->status == 404 || error->class == ATTEMPT_HTTP_3XX)
@@ -267,7 +278,8 @@ static void describe_failure(struct diagnosis *diagnosis, const struct publisher
                              const struct attempt *error, const char *consequence)
 {
     const struct publisher_options *options = &view->publisher.options;
-    bool needs_token = options->oauth_token_url.length > 0 || options->type == PUBLISHER_PUBSUB;
+    bool needs_token = options->oauth_token_url.length > 0 || options->google_audience.length > 0 ||
+                       options->type == PUBLISHER_PUBSUB;
     advise(diagnosis, view, remedy(error), "publisher errors", "");
     diagnosis->detail = error->response;
     if (error->class == ATTEMPT_CONNECT && target_is_pulled(options->target))

@@ -113,6 +113,8 @@ static const char credential_hint[] =
     "a credential must not be in the file: give {\"env\": \"NAME\"} or "
     "{\"file\": \"PATH\"}";
 
+static const char template_hint[] = "give the template as a string, or as {\"file\": \"PATH\"}";
+
 static bool is_blank(const json_t *value)
 {
     return json_is_null(value) || (json_is_string(value) && json_string_length(value) == 0);
@@ -162,7 +164,8 @@ static int resolve(json_t *object, bool headers, const char *where, struct defin
             continue;
         if (!json_is_object(value) ||
             find_credential(value, headers ? "headers" : name, definition, &found) != 0)
-            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name, credential_hint);
+            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name,
+                             strcmp(name, "body_template") == 0 ? template_hint : credential_hint);
         if (found != NULL)
             json_object_set_new(object, name, found);
         else if (headers)

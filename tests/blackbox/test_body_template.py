@@ -3,12 +3,14 @@
 import base64
 import hmac
 import json
+import socket
 
 import pytest
 
-from node import run_program
+from node import run_program, wait_until
 from puller import fetch, settle
 from test_client_certificates import faults_of
+from test_definitions import apply
 from test_feature_level import wait_level
 
 pytestmark = pytest.mark.sanitize
@@ -49,6 +51,22 @@ def test_a_result_above_the_limit_fails_its_message_alone(orders, receiver, way)
     orders.wait_state(small, "delivered")
     for each in large:
         assert "more than 1 MiB" in json.dumps(orders.wait_state(each, "dead"))
+
+
+@pytest.mark.parametrize("on_poison", ["dead_letter", "block"])
+def test_a_result_above_the_limit_is_not_blamed_on_the_address(orders, on_poison):
+    orders.publish_many(["x" * 2000, 1])
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        orders.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/", ordering="strict",
+                         on_poison=on_poison, body_template=json.dumps(["{{/payload}}"] * 1000))
+        wait_until(lambda: orders.publisher_state(1)["last_error"], "the first one fails")
+        assert "address" not in json.dumps(orders.publisher_state(1)["diagnosis"])
+
+
+def test_definitions_say_that_a_template_is_a_string(orders, tmp_path):
+    entry = {"topic": "orders", "target": "http://127.0.0.1:9/", "body_template": {"a": "{{/id}}"}}
+    said = apply(orders, tmp_path, {"publishers": [entry]}).stderr
+    assert "body_template: give the template as a string" in said
 
 
 def test_a_test_shows_the_body(orders, receiver):

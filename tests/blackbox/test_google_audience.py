@@ -85,12 +85,26 @@ def test_a_limited_token_can_neither_direct_nor_see_the_token(google, new_receiv
         assert patch(caller, 2, google_audience=AUDIENCE).status == 403
         for change in ({"target": echo.url + "/x"}, {"google_audience": "x"}, {"method": "PUT"}):
             assert patch(caller, 1, **change).status == 403
-        assert patch(caller, 1, description=role).status == 200
-        tested = caller.post("/api/publishers/1/test", {})
-        assert issued and tested.status == 200 and b".signature" not in tested.body
+    assert patch(caller, 1, description=role).status == 200
+    tested = caller.post("/api/publishers/1/test", {})
+    assert issued and tested.status == 200 and b".signature" not in tested.body
     for change in ({"target": "pull://boss/x"}, {"bearer_token": "x"}):
         refused = patch(node, 1, **change)
         assert refused.status >= 400 and b"google_audience" in refused.body
+
+
+@pytest.mark.parametrize("google", ["metadata"], indirect=True)
+def test_a_customer_sends_nothing_as_the_nodes_account(google, receiver):
+    node, _ = google
+    node.token = new_token(node, "boss", "admin")
+    node.publisher(receiver.url, google_audience=AUDIENCE)
+    message = node.publish(1)["id"]
+    customer = limited(node, "orders")
+    assert customer.get("/api/publishers/1").status == 200
+    assert customer.post("/api/publishers/1/test", {"payload": "own"}).status == 403
+    assert patch(customer, 1, body_template='"own"').status == 403
+    assert customer.post("/api/publishers/1/replay", {"state": "delivered"}).status == 403
+    assert customer.post(f"/api/messages/{message}/retry", {"publisher": 1}).status == 403
 
 
 def test_without_credentials_nothing_is_sent_and_no_attempt_is_used(node, receiver):
@@ -100,4 +114,5 @@ def test_without_credentials_nothing_is_sent_and_no_attempt_is_used(node, receiv
     node.publish(1)
     error = wait_until(lambda: node.publisher_state(1)["last_error"], "it fails")
     assert "--pubsub-credentials" in json.dumps(error)
+    assert "no token" in node.publisher_state(1)["diagnosis"]["text"]
     assert not receiver.requests and node.publisher_state(1)["dead"] == 0

@@ -36,7 +36,7 @@ struct outgoing {
     bool lacks_signature; /* OpenSSL has failed: the request must not go out. */
 };
 
-#define OUTGOING_TOO_LARGE "not sent: body_template would make a body of more than 1 MiB"
+#define OUTGOING_TOO_LARGE "never sent: body_template would make a body of more than 1 MiB"
 
 struct outgoing_context {
     const char *public_id;
