@@ -4,6 +4,9 @@
 
 enum {
     BUSY_US = 4 * 1000, /* For each request: 250 a second keep the loop busy all the time. */
+    /* A sender that waits for each response sends less as the loop gets slower. With BUSY_US it
+     * would leave costly work more time, and get slower still. */
+    WRITE_BUSY_US = 100 * 1000,
     BUSY_US_MAX = 200 * 1000,
 };
 
@@ -18,6 +21,11 @@ bool turn_is_over(uint64_t began_ms, uint64_t used_us)
 void turn_note_request(void)
 {
     requests++;
+}
+
+void turn_note_write(void)
+{
+    requests += WRITE_BUSY_US / BUSY_US;
 }
 
 uint64_t turn_busy_us(uint64_t now_us)

@@ -192,7 +192,10 @@ static bool tells_health(const struct route *route)
 void dispatch(struct request *request)
 {
     struct router_match match;
-    turn_note_request();
+    if (slice_is(request->method, "POST"))
+        turn_note_write();
+    else
+        turn_note_request();
     enum router_verdict verdict = find_route(request, &match);
     if (request->server->options.is_starting &&
         !(verdict == ROUTER_FOUND && tells_health(match.route))) {

@@ -109,6 +109,18 @@ static void test_publishers_divide_all_of_an_idle_loop(void **state)
         run_seed(seed + i, false);
 }
 
+static void test_ten_writes_a_second_keep_the_loop_busy(void **state)
+{
+    enum { GAP_US = 100 * 1000 };
+    (void)state;
+    began_us += 2 * (uint64_t)RUN_US;
+    for (int i = 0; i < 10; i++, began_us += GAP_US) {
+        turn_note_write();
+        assert_true(turn_busy_us(began_us) >= GAP_US);
+    }
+    assert_int_equal(turn_busy_us(began_us), 0);
+}
+
 static void test_a_pause_of_the_process_costs_a_second_at_most(void **state)
 {
     (void)state;
@@ -216,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_publisher_gets_a_quarter_and_many_divide_a_half),
         cmocka_unit_test(test_publishers_divide_all_of_an_idle_loop),
+        cmocka_unit_test(test_ten_writes_a_second_keep_the_loop_busy),
         cmocka_unit_test(test_a_pause_of_the_process_costs_a_second_at_most),
         cmocka_unit_test(test_a_request_that_waits_does_not_time_out),
     };
