@@ -208,6 +208,11 @@ static void decide(struct pipeline *pipeline, struct slot *slot, const struct ta
         delivered(pipeline, slot, outcome, now_ms);
     else
         failed(pipeline, slot, verdict, is_judged ? result : NULL, now_ms);
+    /* A whole backlog may become probes, and each would keep the same error page. */
+    if (slot->probe && verdict == VERDICT_GONE && slot->past.tried_ms == 0 &&
+        outcome->state == DELIVERY_RETRYING &&
+        outcome->attempt.response.length > BOUND_RESPONSE_KEPT_OLD)
+        outcome->attempt.response.length = BOUND_RESPONSE_KEPT_OLD;
     pipeline->metrics->dead += outcome->state == DELIVERY_DEAD;
     pipeline->metrics->ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
