@@ -184,9 +184,11 @@ void publisher_options_tell_gap(const struct publisher_options *options, struct 
         problem_field(problem, field, text);
 }
 
+/* of_customer was stored before it was shown, so its level does not tell. */
 static bool is_written_last(const struct option_info *option)
 {
-    return option->level >= FEATURE_LEVEL_NAMES;
+    return option->level >= FEATURE_LEVEL_NAMES ||
+           option->offset == offsetof(struct publisher_options, of_customer);
 }
 
 void publisher_options_write_first(struct json_writer *json,
