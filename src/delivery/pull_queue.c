@@ -212,6 +212,7 @@ void pull_queue_add(struct pull_queue *queue, struct pull_request *request,
                                      .publisher_id = send->publisher_id,
                                      .token = send->token,
                                      .is_check = send->check,
+                                     .is_only_try = send->options->guarantee != AT_LEAST_ONCE,
                                      .timeout_ms = delivery_timeout_ms(send),
                                      .limit_ms = send->limit_ms == 0 ? 0 : now_ms + send->limit_ms,
                                      .added_ms = now_ms,
@@ -350,7 +351,7 @@ void pull_queue_allow_reading(struct pull_queue *queue, const struct pull_answer
     if (pull_allowance_ms(bytes) == 0)
         return;
     request->limit_ms = sooner(request->timer.at_ms + pull_allowance_ms(bytes), request->limit_ms);
-    if (answer->tells_reading)
+    if (answer->tells_reading && !request->is_only_try)
         renew(queue, request, request->fetched_ms);
     else
         timer_heap_set(&queue->request_timers, &request->timer, request->limit_ms);

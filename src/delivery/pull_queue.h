@@ -34,6 +34,7 @@ struct pull_request {
     uint32_t publisher_id;
     uint64_t token;
     bool is_check;
+    bool is_only_try; /* Under at_most_once: an early time-out would only make it ambiguous. */
     uint32_t timeout_ms;
     uint64_t limit_ms; /* A test, or a request with an allowance, ends by then; 0: no limit. */
     /* Set when it is fetched. */

@@ -31,6 +31,7 @@ class Relay:
         self.sockets, self.forgotten = [], []
         self.bytes_per_second = 1e9
         self.passed = 0
+        self.is_congested = False
         threading.Thread(target=self._accept, args=[node], daemon=True).start()
 
     def _accept(self, node):
@@ -44,6 +45,8 @@ class Relay:
     def _pass_on(self, source, sink):
         with contextlib.suppress(OSError):
             while (data := source.recv(8192)) and source not in self.forgotten:
+                if self.is_congested and b'"reading":true' in data:
+                    time.sleep(7.5)
                 time.sleep(len(data) / self.bytes_per_second)
                 sink.sendall(data)
                 self.passed += len(data)
@@ -117,6 +120,21 @@ def test_a_large_answer_may_take_longer_than_the_time_out(centre, relay, receive
     new_forward([relay.url], receiver.url)
     centre.wait_state(centre.publish("x" * 500_000)["id"], "delivered")
     assert [each.marked for each in receiver.arrived()] == [False]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("guarantee, transfers", [("at_most_once", 1), ("at_least_once", 2)])
+def test_a_large_answer_arrives_although_the_word_of_its_reader_is_late(
+    centre, relay, receiver, new_forward, guarantee, transfers
+):
+    centre.publisher(TARGET, guarantee=guarantee, seconds_timeout=2, seconds_retry=1)
+    relay.bytes_per_second, relay.is_congested = 50_000, True
+    new_forward([relay.url], receiver.url)
+    message = centre.publish("x" * 500_000)["id"]
+    wait_until(lambda: relay.passed > 500_000, "the first answer has passed")
+    centre.wait_state(message, "delivered")
+    assert len(receiver.arrived()) == 1
+    assert relay.passed // 500_000 == transfers
 
 
 def test_a_large_answer_goes_to_another_if_its_reader_sleeps(centre, relay, receiver, new_forward):

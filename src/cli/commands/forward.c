@@ -175,8 +175,7 @@ static void begin_job(struct forwarder *forwarder, struct forward_job *job, uint
 
 /* Returns how many requests the next value has, or -1 if it is no list of requests. Each one begins
  * as soon as it is read, so that the service works meanwhile. */
-static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint64_t from_ms,
-                      uint64_t now_ms)
+static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint64_t now_ms)
 {
     int count = 0;
     json_scan_enter(scan, KIND_ARRAY);
@@ -186,7 +185,8 @@ static int begin_jobs(struct forwarder *forwarder, struct json_scan *scan, uint6
             TAILQ_REMOVE(&forwarder->spare, job, link);
         else
             job = memory_new_zeroed(1, sizeof *job);
-        if (forwarder->working >= forwarder->max || !forward_job_read(job, scan, from_ms, now_ms)) {
+        if (forwarder->working >= forwarder->max ||
+            !forward_job_read(job, scan, &forwarder->reading, now_ms)) {
             TAILQ_INSERT_TAIL(&forwarder->spare, job, link);
             return -1;
         }
@@ -246,14 +246,12 @@ static bool take_answer(struct forwarder *forwarder, struct forward_channel *cha
     uint64_t publishers = 0;
     int count = -1;
     bool has_more = false;
-    uint64_t from_ms = channel == &forwarder->poll
-                           ? forward_reading_end(&forwarder->reading, answer->body.length, now_ms)
-                           : now_ms;
+    if (channel == &forwarder->poll)
+        forward_reading_end(&forwarder->reading, answer->body.length, now_ms);
     json_scan_enter(&scan, KIND_OBJECT);
     while (json_scan_name(&scan, &name)) {
-        if (json_value_is(&name, "data")
-                ? (count = begin_jobs(forwarder, &scan, from_ms, now_ms)) < 0
-                : !json_scan_value(&scan, &value))
+        if (json_value_is(&name, "data") ? (count = begin_jobs(forwarder, &scan, now_ms)) < 0
+                                         : !json_scan_value(&scan, &value))
             return false;
         if (json_value_is(&name, "stale"))
             stale = value;

@@ -69,8 +69,8 @@ static bool read_method(struct forward_job *job, const struct json_value *value)
     return false;
 }
 
-bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t from_ms,
-                      uint64_t now_ms)
+bool forward_job_read(struct forward_job *job, struct json_scan *scan,
+                      const struct forward_reading *reading, uint64_t now_ms)
 {
     struct json_value name, value;
     uint64_t seconds = 0;
@@ -104,6 +104,7 @@ bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t 
     job->head.method = slice_text(http_method_text(job->method));
     job->timeout_ms = seconds * 1000;
     job->began_ms = now_ms;
+    uint64_t from_ms = job->may_repeat ? reading->renewed_ms : reading->allowed_ms;
     job->expires_ms = (from_ms < now_ms ? from_ms : now_ms) + job->timeout_ms;
     json_scan_leave(scan, KIND_ARRAY);
     return good && scan->failure == NULL && job->receipt.length > 0 && seconds > 0 &&

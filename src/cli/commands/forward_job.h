@@ -9,6 +9,7 @@
 #include "base/json_scan.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "forward_reading.h"
 #include "forward_service.h"
 #include "listen_receiver.h"
 #include "src/targets/request/kept_answer.h"
@@ -45,10 +46,9 @@ struct forward_job {
     struct kept_answer kept;
 };
 
-/* Reads the next element of a poll's `data`, whose time-out has run since `from_ms` at the earliest.
- * Returns false if it is no request. */
-bool forward_job_read(struct forward_job *job, struct json_scan *scan, uint64_t from_ms,
-                      uint64_t now_ms);
+/* Reads the next element of a poll's `data`. Returns false if it is no request. */
+bool forward_job_read(struct forward_job *job, struct json_scan *scan,
+                      const struct forward_reading *reading, uint64_t now_ms);
 /* Makes it a job that only connects to the service. */
 void forward_job_make_check(struct forward_job *job);
 /* Gives it the result of one that has expired. */

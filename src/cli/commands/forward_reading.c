@@ -25,7 +25,7 @@ void forward_reading_told(struct forward_reading *reading, uint64_t now_ms)
     reading->told_ms = now_ms;
 }
 
-uint64_t forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t now_ms)
+void forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t now_ms)
 {
     forward_reading_told(reading, now_ms);
     uint64_t allowed_ms = reading->began_ms + pull_allowance_ms(bytes);
@@ -33,7 +33,8 @@ uint64_t forward_reading_end(struct forward_reading *reading, size_t bytes, uint
     if (bytes > PULL_QUICK_BYTES)
         reading->was_slow = now_ms > reading->began_ms + PULL_READING_MS;
     reading->was_late &= reading->was_slow;
-    return reading->tells && renewed_ms < allowed_ms ? renewed_ms : allowed_ms;
+    reading->allowed_ms = allowed_ms;
+    reading->renewed_ms = reading->tells && renewed_ms < allowed_ms ? renewed_ms : allowed_ms;
 }
 
 void forward_reading_late(struct forward_reading *reading)

@@ -18,6 +18,9 @@ struct forward_reading {
     uint64_t began_ms;
     uint64_t told_ms;
     uint64_t gap_ms; /* The longest time for which the node was told nothing. */
+    /* Since when the time-outs of its requests have run, at the earliest: */
+    uint64_t renewed_ms; /* under at_least_once, ... */
+    uint64_t allowed_ms; /* ... and under at_most_once. */
 };
 
 /* Takes a poll that begins. Returns whether it has the field. */
@@ -25,9 +28,8 @@ bool forward_reading_begin(struct forward_reading *reading, uint64_t now_ms);
 /* Returns when to tell the node, if the answer is arriving then; 0: never. */
 uint64_t forward_reading_due_ms(const struct forward_reading *reading);
 void forward_reading_told(struct forward_reading *reading, uint64_t now_ms);
-/* Takes a complete answer. Returns from when on the time-outs of its requests have run, at the
- * earliest. */
-uint64_t forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t now_ms);
+/* Takes a complete answer. */
+void forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t now_ms);
 /* Notes that a request has timed out. */
 void forward_reading_late(struct forward_reading *reading);
 /* Notes that the node has refused the field. */
