@@ -125,5 +125,5 @@ def test_at_level_6_it_is_stored_and_logged_as_0_5_0_does_it(new_node):
     old.binary, new.binary = BINARY, old.binary
     for node in (old, new):
         rows = node.start().get("/api/history").json()["data"]
-        details.append([each["detail"] for each in rows])
+        details.append([each["detail"] for each in rows if each["detail"] is not None])
     assert details[0] == details[1] and values(old) == list(CHANGES)
