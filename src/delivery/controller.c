@@ -236,6 +236,12 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
         breaker->circuit.failures++;
     else
         breaker_failed(breaker, sample->options, attempt, message->probe, random, sample->now_ms);
+    /* The target has changed, so the other messages are as good as untried. */
+    if (message->probe && message->past.tried_ms != 0 && message->past.status != attempt->status) {
+        breaker_offer(breaker, sample->options, true);
+        if (breaker->untried_ms != 0)
+            breaker_probe_by(breaker, breaker->untried_ms);
+    }
     if (breaker_is_open(breaker) || !has_lately_succeeded(controller, sample))
         pace_forget(&controller->pace); /* Waiting has not helped. */
     return is_certain || breaker_is_open(breaker) || breaker->circuit.failures >= BREAKER_FAILURES

@@ -45,6 +45,7 @@ struct past_attempts {
     uint64_t tried_ms;   /* When the last one began. */
     uint64_t refused_ms; /* When the first one began of ... */
     uint32_t holds;      /* ... so many refusals in a row. */
+    uint16_t status;     /* Of the last one. */
     bool failed;         /* It has used an attempt, or failed at the target in an outage. */
 };
 

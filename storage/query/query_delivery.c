@@ -131,6 +131,8 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
     item->past.holds = row->holds;
     item->past.tried_ms =
         row->history.count == 0 ? 0 : row->history.attempts[row->history.count - 1].started_ms;
+    item->past.status =
+        row->history.count == 0 ? 0 : row->history.attempts[row->history.count - 1].status;
     /* A history keeps the first attempt and the last ones. */
     uint32_t first = row->holds < row->history.count ? row->history.count - row->holds : 0;
     item->past.refused_ms =

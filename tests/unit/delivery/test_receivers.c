@@ -397,6 +397,19 @@ static void test_the_circuit_seldom_opens_where_most_messages_fail(void **state)
     assert_in_range(circuits(world, id), 1, 3);
 }
 
+static void test_good_probes_of_an_outage_do_not_wait_behind_bad_ones(void **state)
+{
+    struct world *world = *state;
+    struct timed_receiver receiver = {.rejection = 500, .is_down = true, .poison_upto = 100};
+    uint32_t id = publisher_for(world, &receiver, defaults());
+    world_publish(world, TOPIC, 120);
+    world_run_for(world, MINUTE_MS);
+    receiver.is_down = false;
+    receiver.rejection = 404;
+    world_run_for(world, 40 * (uint64_t)SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 20);
+}
+
 /* ---- Expiry ---- */
 
 static void test_expired_messages_die_in_batches_during_an_outage(void **state)
@@ -448,6 +461,7 @@ int main(void)
         WORLD_TEST(test_dead_letters_that_are_sent_again_are_untried, 18),
         WORLD_TEST(test_an_outage_costs_a_request_for_each_message_and_then_two_a_minute, 19),
         WORLD_TEST(test_the_circuit_seldom_opens_where_most_messages_fail, 20),
+        WORLD_TEST(test_good_probes_of_an_outage_do_not_wait_behind_bad_ones, 22),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,6 +18,7 @@ struct trial_message {
     uint32_t number; /* In the order of first requests, from 1. */
     uint32_t attempts;
     uint32_t holds;
+    uint16_t status;
     bool failed;
     bool doubt;
     bool parked;
@@ -36,6 +37,7 @@ static struct prefetched read_message(const struct trial *trial, uint64_t positi
                                    trial->mutant == TRIAL_NO_SUSPECTS ? 0 : message->holds,
                                .past.tried_ms = message->tried_ms,
                                .past.refused_ms = message->refused_ms,
+                               .past.status = message->status,
                                .past.failed = message->failed,
                                .doubt = message->doubt,
                                .key = position % trial->keys + 1,
@@ -70,6 +72,7 @@ static void apply_outcome(struct trial *trial, const struct outcome *outcome)
     if (outcome->state == DELIVERY_DELIVERED)
         return;
     const struct attempt_history history = {.attempts = {*attempt}, .count = 1};
+    message->status = attempt->status;
     message->tried_ms = attempt->started_ms;
     if (message->holds == 0)
         message->refused_ms = attempt->started_ms;
