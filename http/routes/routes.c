@@ -40,7 +40,7 @@ const struct route http_routes[] = {
 
     {"POST", "/api/topics/{name}/link", link_take, "", 0, true, RIGHT_PUBLISH, SCOPE_TOPIC},
     {"DELETE", "/api/topics/{name}/link", link_forget, "site", 0, true, RIGHT_OPERATE, SCOPE_TOPIC},
-    {"GET", "/api/links", link_list, "topic,troubled,limit,cursor", 0, true, RIGHT_READ,
+    {"GET", "/api/links", link_list, "topic,troubled,limit,cursor", ROUTE_STALE, true, RIGHT_READ,
      SCOPE_HANDLER},
 
     {"POST", "/api/topics", topic_create, "", ROUTE_JSON, true, RIGHT_OPERATE, SCOPE_HANDLER},
@@ -97,7 +97,7 @@ const struct route http_routes[] = {
     {"GET", "/metrics", metrics_get, "", ROUTE_PROBE, false, RIGHT_READ, SCOPE_CLUSTER},
 
     {"GET", "/api/cluster", cluster_get, "", 0, false, RIGHT_READ, SCOPE_CLUSTER},
-    {"GET", "/api/cluster/definitions", cluster_definitions, "", 0, true, RIGHT_READ,
+    {"GET", "/api/cluster/definitions", cluster_definitions, "", ROUTE_STALE, true, RIGHT_READ,
      SCOPE_CLUSTER},
     {"POST", "/api/cluster/members", cluster_member_add, "", ROUTE_JSON, true, RIGHT_ADMIN,
      SCOPE_CLUSTER},
@@ -117,8 +117,8 @@ const struct route http_routes[] = {
     {"GET", "/api/history", history_list, "publisher,topic,type,from,to,limit,cursor,consistency",
      0, true, RIGHT_WATCH, SCOPE_HANDLER},
     {"GET", "/api/troubles", trouble_list, "consistency", 0, true, RIGHT_WATCH, SCOPE_HANDLER},
-    {"GET", "/api/stats", stats_get, "step,publisher,topic,consistency", 0, true, RIGHT_WATCH,
-     SCOPE_HANDLER},
+    {"GET", "/api/stats", stats_get, "step,publisher,topic,consistency", ROUTE_STALE, true,
+     RIGHT_WATCH, SCOPE_HANDLER},
     {"GET", "/api/events", events_get, "topic,types", 0, false, RIGHT_WATCH, SCOPE_HANDLER},
     {"GET", "/openapi.json", openapi_get, "", 0, false, RIGHT_NONE, SCOPE_CLUSTER},
 

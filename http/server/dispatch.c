@@ -70,6 +70,9 @@ static void call_handler(struct request *request)
         forward_send(request);
     } else if (backend->leads == NULL || backend->leads(backend->context)) {
         identity_confine(request);
+    } else if (request->route->traits & ROUTE_STALE) {
+        if (!request_refuse_if_empty(request))
+            identity_confine(request);
     } else {
         wait_for_leader(request);
     }

@@ -42,6 +42,7 @@ enum route_trait {
     ROUTE_PROBE = 1 << 1, /* It is answered even when all connections are taken, and to OPTIONS. */
     ROUTE_VIEW = 1 << 2,  /* A view of the web admin, which also answers OPTIONS. */
     ROUTE_INBOX = 1 << 3, /* inbox_door.h admits its requests. */
+    ROUTE_STALE = 1 << 4, /* While there is no leader, any node answers it from its own state. */
     ROUTE_FAR =
         1 << 4, /* Its answers may cross thin lines: they are compressed, and get more time. */
 };

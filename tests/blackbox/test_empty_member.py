@@ -38,3 +38,14 @@ def test_every_request_about_the_state_gets_503(new_node, tmp_path):
     with ThreadPoolExecutor(len(requests)) as pool:
         answers = dict(zip(requests, pool.map(lambda each: status(*each), requests)))
     assert {each: answer for each, answer in answers.items() if answer != 503} == {}
+
+
+def test_a_member_with_a_state_shows_links_and_charts_without_a_leader(new_cluster):
+    cluster = new_cluster()
+    node = cluster.wait_leader()
+    node.topic()
+    for other in cluster.others(node):
+        other.kill()
+    wait_until(lambda: not cluster.told_by(node)["leader"], "it has stepped down")
+    for path in ("/api/links", "/api/stats", "/api/cluster/definitions"):
+        assert node.get(path).status == 200, path
