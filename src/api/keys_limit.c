@@ -6,12 +6,9 @@
 
 enum { KEY_BYTES = 400 }; /* Only very long keys take more. */
 
-uint32_t keys_limit(const struct writer_statistics *now, const struct watermarks *limits,
-                    uint64_t keys, uint64_t bytes)
+uint32_t keys_limit(uint64_t disk_bytes, uint64_t store_bytes_max, uint64_t keys, uint64_t bytes)
 {
-    uint64_t disk = now->space.file_bytes + now->disk_free_bytes;
-    disk -= MIN(disk, limits->free_bytes_min);
-    uint64_t room = MIN(disk / 2, limits->store_bytes_max / 4 * 3);
+    uint64_t room = MIN(disk_bytes / 2, store_bytes_max / 4 * 3);
     uint64_t fitting = room / MAX(KEY_BYTES, bytes / MAX(keys, BOUND_IDEMPOTENCY_KEYS));
     /* In large steps, so that it does not follow each file that comes or goes. */
     fitting -= fitting % BOUND_IDEMPOTENCY_KEYS;

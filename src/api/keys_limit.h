@@ -5,11 +5,10 @@
 #ifndef POSTOFFICE_API_KEYS_LIMIT_H
 #define POSTOFFICE_API_KEYS_LIMIT_H
 
-#include "src/replication/watermarks.h"
+#include <stdint.h>
 
 /* Returns as many as fit in half of the disk space that the store has or may take, and in three
  * quarters of its limit. `keys` are stored now, in `bytes`. */
-uint32_t keys_limit(const struct writer_statistics *now, const struct watermarks *limits,
-                    uint64_t keys, uint64_t bytes);
+uint32_t keys_limit(uint64_t disk_bytes, uint64_t store_bytes_max, uint64_t keys, uint64_t bytes);
 
 #endif

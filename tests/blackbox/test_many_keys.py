@@ -6,6 +6,7 @@ import pytest
 
 from node import wait_until
 from test_clock import REAL_MONOTONIC, library
+from test_cluster_full_disk import on_small_disks, volumes  # noqa: F401
 from test_disk import small_disk  # noqa: F401
 from test_feature_level import wait_level
 from test_idempotency import assert_replays, body_of, send
@@ -32,6 +33,15 @@ def test_the_limit_follows_the_disk_unless_it_is_set(small_disk, new_node):  # n
         node.kill()
         node.flags = flags
         assert metric(node.start(), LIMIT) == limit
+
+
+def test_the_limit_follows_the_smallest_disk_of_a_cluster(volumes, new_cluster):  # noqa: F811
+    cluster = new_cluster(make=on_small_disks(volumes, 1, 2, 3, size=100 << 30))
+    leader = cluster.wait_leader()
+    wait_until(lambda: metric(leader, LIMIT) == 120_000_000, "the limit has grown")
+    disk = cluster.others(leader)[0].directory.parent
+    subprocess.run(["mount", "-o", "remount,size=20g", disk], check=True)
+    wait_until(lambda: metric(leader, LIMIT) == 20_000_000, "a follower's disk counts")
 
 
 @pytest.mark.release_only("two libraries that want to be the first")

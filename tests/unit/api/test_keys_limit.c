@@ -5,12 +5,9 @@
 #define GIB (UINT64_C(1) << 30)
 #define MILLION UINT64_C(1000000)
 
-/* The keys are all that the store has. */
 static uint64_t limit_of(uint64_t disk_gib, uint64_t store_gib, uint64_t keys, uint64_t key_bytes)
 {
-    const struct writer_statistics now = {.space.file_bytes = keys * key_bytes,
-                                          .disk_free_bytes = disk_gib * GIB - keys * key_bytes};
-    return keys_limit(&now, &(struct watermarks){store_gib * GIB, GIB}, keys, keys * key_bytes);
+    return keys_limit(disk_gib * GIB, store_gib * GIB, keys, keys * key_bytes);
 }
 
 static void test_the_defaults_keep_a_thousand_a_second_without_a_warning(void **state)
