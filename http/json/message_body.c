@@ -173,17 +173,25 @@ void request_body_line(struct slice line, const struct body_limits *limits, stru
 
 bool request_body_next_line(struct slice *body, struct slice *ret_line)
 {
-    while (body->length > 0) {
-        const uint8_t *end = memchr(body->data, '\n', body->length);
-        size_t length = end == NULL ? body->length : (size_t)(end - body->data);
-        *ret_line = slice_of(body->data, length);
-        size_t taken = end == NULL ? length : length + 1;
-        *body = slice_of(body->data + taken, body->length - taken);
-        for (size_t i = 0; i < length; i++)
-            if (strchr(" \t\r", ret_line->data[i]) == NULL || ret_line->data[i] == '\0')
-                return true;
+    size_t begin = 0;
+    size_t at = 0;
+    for (; at < body->length; at++) {
+        uint8_t byte = body->data[at];
+        if (byte == '\n')
+            begin = at + 1;
+        else if (byte != ' ' && byte != '\t' && byte != '\r')
+            break;
     }
-    return false;
+    if (at == body->length) {
+        body->length = 0;
+        return false;
+    }
+    const uint8_t *found = memchr(body->data + at, '\n', body->length - at);
+    size_t end = found == NULL ? body->length : (size_t)(found - body->data);
+    size_t taken = found == NULL ? end : end + 1;
+    *ret_line = slice_of(body->data + begin, end - begin);
+    *body = slice_of(body->data + taken, body->length - taken);
+    return true;
 }
 
 /* Splits the list into messages that take their other fields from `shared`. It scans the list only

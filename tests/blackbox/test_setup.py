@@ -119,7 +119,7 @@ def test_a_failed_download_says_what_to_do_and_leaves_nothing(get, mirror, tmp_p
     mirror.change("/", data)
     done = get()
     assert done.returncode == 1
-    assert f"put it into {tmp_path}/my archives" in done.stderr
+    assert f"sources.tar into {tmp_path}/my archives" in done.stderr
     assert list((tmp_path / "my archives").iterdir()) == []
 
 
