@@ -121,6 +121,13 @@ static bool spare_replayed(struct scan *scan, const struct topic *topic, uint64_
     return needed > from && needed > topic->first_position;
 }
 
+/* A step for a topic's limit has no range, so it waits. Replays of such a topic queue at once. */
+static bool is_replayed(struct scan *scan, const struct topic *topic)
+{
+    uint64_t needed;
+    return query_replays_need(scan->view, topic->id, &needed, NULL) == 0 && needed != UINT64_MAX;
+}
+
 static int scan_letters(struct scan *scan, const struct topic *topic, struct task *task)
 {
     struct old_letters letters = {.topic_id = topic->id,
@@ -158,8 +165,9 @@ static int scan_messages(struct scan *scan, const struct topic *topic, enum expi
     if (scan->bytes < found.bytes_max)
         found.bytes_max -= scan->bytes;
     int rc = query_expirable(scan->view, &found, scan->arena, scan->error);
-    if (rc == 0 && found.changes && mode == EXPIRE_OLD &&
-        !spare_replayed(scan, topic, found.from, &found.upto))
+    if (rc == 0 && found.changes &&
+        (mode >= EXPIRE_EXCESS ? is_replayed(scan, topic)
+                               : !spare_replayed(scan, topic, found.from, &found.upto)))
         found = (struct expirable){.work = found.work};
     const struct command_expire expire = {.topic_id = topic->id,
                                           .from = found.from,
