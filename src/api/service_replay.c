@@ -149,7 +149,7 @@ static int locate(struct service_read *read, struct view *view, struct error *er
         rc = query_identity(view, &identity, error);
     if (rc == 0)
         replay_cut_at_cursor(&work->job, pipeline.next, pipeline.ahead, identity.level);
-    if (rc == 0 && work->ask.dry_run && work->job.request.action == REPLAY_DISCARD)
+    if (rc == 0 && work->ask.dry_run && replay_wants(&work->job, DELIVERY_RETRYING))
         rc = query_discard_meets_replay(view, &work->job, &work->meets_replay, error);
     work->located = rc == 0;
     work->has_filter = rc == 0 && pipeline.publisher.options.filter.length > 0;

@@ -71,12 +71,15 @@ static int step_size(const struct maintenance_step *step, struct view *view,
                      const struct replay *replay, uint32_t *ret_most, struct error *error)
 {
     int rc = 0;
-    if (replay->request.action == REPLAY_DISCARD)
-        *ret_most = DISCARD_MESSAGES;
-    else if (!replay_is_paced(replay))
+    if (replay->request.action == REPLAY_DISCARD) {
+        bool waits = false;
+        rc = query_discard_meets_replay(view, replay, &waits, error);
+        *ret_most = waits ? 0 : DISCARD_MESSAGES;
+    } else if (!replay_is_paced(replay)) {
         *ret_most = REPLAY_MESSAGES;
-    else
+    } else {
         rc = query_replay_room(view, replay, step->now_ms, ret_most, error);
+    }
     if (rc == 0 && *ret_most < REPLAY_ROOM_MIN)
         *ret_most = 0;
     return rc;

@@ -23,14 +23,14 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
                        struct replay_slice *ret, struct error *error);
 
 /* Finds how many further messages a replay may queue: BOUND_REPLAY_AHEAD, less those that wait to be
- * sent. Messages that have failed and wait for their next attempt do not hold up the rest. */
+ * sent. Messages that have failed and wait for their next attempt do not hold up the rest. A
+ * replay that must not wait always has the whole room. */
 int query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
                       uint32_t *ret_room, struct error *error);
-/* Finds whether a discard may also stop messages that a replay has yet to queue. */
-int query_discard_meets_replay(struct view *view, const struct replay *discard, bool *ret_meets,
+/* Finds whether a discard's range has messages that an earlier replay has yet to queue. `job` is
+ * either of the two; a dry run has the id 0. */
+int query_discard_meets_replay(struct view *view, const struct replay *job, bool *ret_meets,
                                struct error *error);
-/* Returns whether `discard` would take messages of `replay` in its range if they were queued. */
-bool replay_yields_to(const struct replay *replay, const struct replay *discard);
 /* Finds the topic's first position that a replay has yet to queue; UINT64_MAX: there is none. */
 int query_replays_need(struct view *view, uint32_t topic_id, uint64_t *ret_position,
                        struct error *error);

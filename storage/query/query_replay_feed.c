@@ -10,20 +10,12 @@
 #include "storage/tables/blocked.h"
 #include "storage/tables/search_field.h"
 
-/* A discard that was started after the replay. */
-struct later_discard {
-    const struct replay *job;
-    struct filter *filter;
-    struct later_discard *next;
-};
-
 struct feed {
     struct view *view;
     const struct replay *replay;
     struct arena *arena;
     struct publisher publisher;
     struct filter *filter; /* The publisher's, if the replay sends. */
-    struct later_discard *discards;
     struct progress progress;
     uint64_t clock_ms;         /* The log's. */
     struct streams candidates; /* Positions. */
@@ -83,9 +75,9 @@ static int add_candidates(struct feed *feed, uint64_t from, struct error *error)
 
 /* ---- Examining them ---- */
 
-static bool is_asked(struct feed *feed, const struct replay_request *request,
-                     const struct message *message)
+static bool is_asked(struct feed *feed, const struct message *message)
 {
+    const struct replay_request *request = &feed->replay->request;
     return (request->key.length == 0 || slice_equal(request->key, message->key)) &&
            payload_has_text(message->payload, request->text, &feed->readable);
 }
@@ -106,41 +98,6 @@ static bool was_settled_since(const struct feed *feed, const struct delivery *de
            delivery->since_ms <= feed->clock_ms;
 }
 
-static int find_later_discards(struct feed *feed, struct error *error)
-{
-    struct replay *job;
-    uint32_t after = feed->replay->id, count = 0;
-    int rc;
-    while ((rc = query_replays(feed->view, false, after, 1, feed->arena, &job, &count, error)) ==
-               0 &&
-           count > 0) {
-        after = job->id;
-        if (!replay_yields_to(feed->replay, job))
-            continue;
-        struct later_discard *discard = arena_take(feed->arena, sizeof *discard);
-        *discard = (struct later_discard){
-            .job = job, .filter = filter_of_stored(job->filter), .next = feed->discards};
-        feed->discards = discard;
-    }
-    return rc;
-}
-
-/* A discard finds only what is queued, so the replay itself leaves out the rest. */
-static bool is_discarded_later(struct feed *feed, uint64_t position, const struct message *message,
-                               const struct delivery *delivery)
-{
-    for (const struct later_discard *each = feed->discards; each != NULL; each = each->next) {
-        const struct replay *job = each->job;
-        if (position >= job->from && position <= job->upto &&
-            (job->state != REPLAY_CANCELLED || position < job->cursor) &&
-            failure_filter_match(job->request.failure, delivery) &&
-            is_asked(feed, &job->request, message) &&
-            filter_match(each->filter, message->attributes, message->payload))
-            return true;
-    }
-    return false;
-}
-
 /* Adds the message if the replay selects it. */
 static int look(struct feed *feed, struct log_pair pair, struct error *error)
 {
@@ -149,7 +106,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     struct message message;
     struct delivery delivery = {.publisher_id = replay->publisher_id};
     int rc = view_message_to_deliver(feed->view, pair.id, NULL, &message, error);
-    if (rc != 0 || !is_asked(feed, &replay->request, &message))
+    if (rc != 0 || !is_asked(feed, &message))
         return rc;
     uint64_t key = key_hash(message.key);
     rc = view_derive(feed->view, &feed->progress, pair.position, &message, feed->arena, &delivery,
@@ -164,7 +121,6 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
         delivery.state != DELIVERY_DISCARDED)
         return 0;
     if (was_settled_since(feed, &delivery) ||
-        is_discarded_later(feed, pair.position, &message, &delivery) ||
         (message.cancelled && delivery.state == DELIVERY_DISCARDED))
         return 0;
     bool excluded =
@@ -238,8 +194,6 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
     feed.clock_ms = global.clock_ms;
     if (rc == 0 && replay->request.action == REPLAY_SEND)
         feed.filter = filter_of_stored(feed.publisher.options.filter);
-    if (rc == 0 && replay_is_paced(replay))
-        rc = find_later_discards(&feed, error);
     if (rc == 0 && from < feed.progress.start)
         from = feed.progress.start; /* A dry run may begin earlier. */
     if (rc == 0)
@@ -253,8 +207,6 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
     progress_close(&feed.progress);
     encoder_close(&feed.readable);
     filter_unref(feed.filter);
-    for (const struct later_discard *each = feed.discards; each != NULL; each = each->next)
-        filter_unref(each->filter);
     ret->count = feed.count;
     return rc;
 }

@@ -27,45 +27,71 @@ static int count_due(struct view *view, uint32_t publisher_id, uint64_t now_ms, 
     return rc == ERR_END ? 0 : rc;
 }
 
+static bool is_in_the_way(const struct replay *replay, const struct replay *discard)
+{
+    return replay_is_paced(replay) && discard->request.action == REPLAY_DISCARD &&
+           discard->publisher_id == replay->publisher_id && discard->from <= replay->upto &&
+           discard->upto >= replay->cursor;
+}
+
+int query_discard_meets_replay(struct view *view, const struct replay *job, bool *ret_meets,
+                               struct error *error)
+{
+    struct arena arena = {0};
+    struct replay *other;
+    bool discards = job->request.action == REPLAY_DISCARD;
+    uint32_t after = discards ? 0 : job->id, count = 0;
+    int rc = 0;
+    *ret_meets = false;
+    while (!*ret_meets &&
+           (rc = query_replays(view, true, after, 1, &arena, &other, &count, error)) == 0 &&
+           count > 0 && other->id != job->id) {
+        after = other->id;
+        *ret_meets = discards ? is_in_the_way(other, job) : is_in_the_way(job, other);
+    }
+    arena_close(&arena);
+    return rc;
+}
+
+/* Finds whether the replay must queue the rest at once. A topic's limit and a discard see only what
+ * is queued, and whoever replays at a paused publisher may wait for the count before resuming. A
+ * later pause changes nothing, because a cancel often follows it. */
+static int must_hurry(struct view *view, const struct replay *replay, bool *ret_hurries,
+                      struct error *error)
+{
+    struct arena arena = {0};
+    struct publisher publisher;
+    struct topic topic;
+    int rc = view_publisher(view, replay->publisher_id, &arena, &publisher, error);
+    if (rc == 0)
+        rc = view_topic(view, publisher.topic_id, &arena, &topic, error);
+    arena_close(&arena);
+    if (rc != 0)
+        return rc;
+    *ret_hurries =
+        (topic.options.max_backlog_bytes != 0 && topic.options.when_full != WHEN_FULL_REFUSE) ||
+        (publisher.paused && publisher.paused_ms <= replay->started_ms);
+    return *ret_hurries ? 0 : query_discard_meets_replay(view, replay, ret_hurries, error);
+}
+
 int query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
                       uint32_t *ret_room, struct error *error)
 {
     struct progress progress;
+    bool hurries = false;
     uint64_t unsettled = replay->matched - replay->done;
     uint64_t most = unsettled < BOUND_REPLAY_AHEAD ? unsettled : BOUND_REPLAY_AHEAD;
-    int rc = view_progress(view, replay->publisher_id, &progress, error);
+    *ret_room = BOUND_REPLAY_AHEAD;
+    int rc = must_hurry(view, replay, &hurries, error);
+    if (rc != 0 || hurries)
+        return rc;
+    rc = view_progress(view, replay->publisher_id, &progress, error);
     if (rc != 0)
         return rc;
     uint64_t queued = progress.open_count < most ? progress.open_count : most;
     progress_close(&progress);
     rc = count_due(view, replay->publisher_id, now_ms, most, &queued, error);
     *ret_room = (uint32_t)(BOUND_REPLAY_AHEAD - queued);
-    return rc;
-}
-
-bool replay_yields_to(const struct replay *replay, const struct replay *discard)
-{
-    return replay_is_paced(replay) && discard->request.action == REPLAY_DISCARD &&
-           discard->publisher_id == replay->publisher_id &&
-           replay_wants(discard, DELIVERY_RETRYING) && discard->from <= replay->upto &&
-           discard->upto >= replay->cursor;
-}
-
-int query_discard_meets_replay(struct view *view, const struct replay *discard, bool *ret_meets,
-                               struct error *error)
-{
-    struct arena arena = {0};
-    struct replay *replay;
-    uint32_t after = 0, count = 0;
-    int rc = 0;
-    *ret_meets = false;
-    while (!*ret_meets &&
-           (rc = query_replays(view, true, after, 1, &arena, &replay, &count, error)) == 0 &&
-           count > 0) {
-        after = replay->id;
-        *ret_meets = replay_yields_to(replay, discard);
-    }
-    arena_close(&arena);
     return rc;
 }
 

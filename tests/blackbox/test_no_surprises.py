@@ -8,7 +8,7 @@ import urllib.parse
 import pytest
 
 from node import run_program, wait_until
-from receiver import Reply, fail, hang, ok
+from receiver import Reply, fail, hang, ok, slow
 from test_definitions import good, run_at
 from test_feature_level import wait_level
 from test_monitoring import scrape
@@ -78,14 +78,30 @@ def test_a_terminal_asks_before_a_replay_or_a_removal(node, receiver):
     assert "Remove node 1" in told and "nothing was removed" in told
 
 
-def queued_replay(node, receiver, **options):
-    """Starts a replay at a paused publisher, of more than it may queue."""
-    node.publisher(receiver.url, **SLOW, **options)
+def settle(node, receiver, **options):
+    node.publisher(receiver.url, **SLOW, seconds_timeout=600, **options)
     node.publish_many(range(AHEAD + 100))
     node.wait_backlog(1)
-    node.post("/api/publishers/1/pause")
+
+
+def queued_replay(node, receiver, **options):
+    """Starts a replay of more than it may queue. The receiver answers once it is released."""
+    settle(node, receiver, **options)
+    receiver.behaviour = slow(600)
     replay(node)
-    node.wait_backlog(1, AHEAD)
+    wait_until(lambda: node.publisher_state(1)["backlog"] >= AHEAD, "it has queued")
+
+
+def first_replay(node):
+    return node.get("/api/replays/1", quiet=True).json()["data"]
+
+
+def finish(node, receiver):
+    """Lets the first replay end, and returns how many messages it has delivered."""
+    receiver.release()
+    node.post("/api/publishers/1/resume")
+    wait_until(lambda: first_replay(node)["state"] == "done", "it is done")
+    return first_replay(node)["delivered"]
 
 
 def wait_removed(node, topic):
@@ -103,6 +119,8 @@ def wait_removed(node, topic):
 
 def test_a_replay_keeps_its_messages_and_a_cancel_stops_the_rest(node, receiver):
     queued_replay(node, receiver)
+    receiver.wait_requests(AHEAD + 101)
+    node.post("/api/publishers/1/pause")
     wait_removed(node, "other")
     assert node.get("/api/topics/orders").json()["data"]["messages"] == AHEAD + 100
     assert f"0 were sent, {AHEAD} are still queued" in on_terminal(node, "replay", "cancel", "1")
@@ -116,8 +134,9 @@ def test_failing_messages_do_not_stop_a_replay_and_it_undoes_no_later_discard(no
     queued_replay(node, receiver, dead_statuses=[422])
     assert node.post("/api/messages/1050/discard").status == 200
     receiver.behaviour = lambda request: Reply(400 if request.message_id <= AHEAD else 200)
-    node.post("/api/publishers/1/resume")
-    wait_until(lambda: node.get("/api/replays/1").json()["data"]["delivered"] == 99, "the rest")
+    receiver.release()
+    rest = set(range(AHEAD + 1, AHEAD + 101)) - {1050}
+    wait_until(lambda: rest <= {r.message_id for r in receiver.arrived()[AHEAD + 100 :]}, "all")
     assert node.get("/api/replays/1").json()["data"]["matched"] == AHEAD + 99
 
 
@@ -143,11 +162,67 @@ def test_a_discard_also_stops_what_a_replay_has_not_queued(node, receiver, disca
     queued_replay(node, receiver)
     for flags in discards:
         good(run_at(node, "publisher", "discard", "1", *flags))
-    node.post("/api/publishers/1/resume")
-    wait_until(lambda: node.get("/api/replays/1").json()["data"]["state"] == "done", "it is done")
-    assert sorted(each.message_id for each in receiver.requests[AHEAD + 100 :]) == sent
+    left = node.publisher_state(1)["backlog"]  # With those in flight.
+    assert finish(node, receiver) == left < AHEAD / 2
+    again = sorted(each.message_id for each in receiver.requests[AHEAD + 100 :])
+    assert again == [*range(1, left - len(sent) + 1), *sent]
     later = replay(node, **{"from": 1100}).json()["data"]["id"]
     wait_until(lambda: node.get(f"/api/replays/{later}").json()["data"]["delivered"], "it is sent")
+
+
+def test_a_replay_at_a_paused_publisher_is_counted_before_it_is_resumed(node, receiver):
+    settle(node, receiver)
+    node.post("/api/publishers/1/pause")
+    replay(node)
+    wait_until(lambda: first_replay(node)["matched"] == AHEAD + 100, "it is counted")
+
+
+@pytest.mark.parametrize("limit_comes", ["before", "after"])
+def test_a_topics_limit_takes_nothing_from_a_replay(node, receiver, limit_comes):
+    def limit():
+        options = {"max_backlog_bytes": 2**20, "when_full": "forget_settled"}
+        assert node.request("PATCH", "/api/topics/orders", options).status == 200
+
+    if limit_comes == "before":
+        limit()
+    queued_replay(node, receiver)
+    if limit_comes == "before":
+        node.wait_backlog(1, AHEAD + 100)
+    for _ in range(21):
+        node.post("/api/messages", {"topic": "orders", "payload": "x" * 50_000})
+    limit()
+    wait_removed(node, "other")
+    assert finish(node, receiver) == AHEAD + 100
+
+
+@pytest.mark.parametrize("command", ["discard 1 --state=dead", "change 1 --dead-letter-seconds=1"])
+def test_clearing_dead_letters_takes_nothing_from_a_replay(node, receiver, command):
+    receiver.behaviour = fail(422)
+    queued_replay(node, receiver, dead_statuses=[422])
+    good(run_at(node, "publisher", *command.split()))
+    if "seconds" in command:
+        wait_removed(node, "other")
+    assert finish(node, receiver) == AHEAD + 100
+
+
+def test_a_full_store_takes_nothing_from_a_replay(new_node, receiver):
+    node = new_node(ROOMY, "--max-store-bytes=16MiB")
+    wait_level(node)
+    for topic in ("orders", "large"):
+        node.topic(topic)
+    node.publisher(receiver.url, seconds_timeout=600)
+    node.publisher("https://billing.example/", active=False)
+    node.publisher("https://large.example/", "large", active=False)
+    node.publish_many(range(AHEAD + 100))
+    node.wait_backlog(1)
+    receiver.behaviour = slow(600)
+    replay(node)
+    large = {"topic": "large", "payload": "x" * 500_000}
+    wait_until(lambda: node.post("/api/messages", large).status == 507, "it is full")
+    for publisher in ("2", "3"):
+        good(run_at(node, "publisher", "discard", publisher))
+    wait_until(lambda: node.get("/api/topics/large").json()["data"]["messages"] == 0, "it is freed")
+    assert finish(node, receiver) == AHEAD + 100
 
 
 def test_a_replay_without_failures_is_only_a_note(node, receiver):

@@ -201,7 +201,7 @@ static int cancel(struct invocation *invocation)
 
 static const struct subcommand command_cancel = {
     .name = "cancel",
-    .summary = "cancel a replay; up to 1000 messages that it has queued are still sent",
+    .summary = "cancel a replay; the messages that it has queued are still sent",
     .arguments = "[ID]",
     .flags = cancel_flags,
     .example = "postoffice replay cancel 5",

@@ -302,7 +302,7 @@ export function Bulk(props: {
                     {discards ? null : (
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
-                            If you stop it, up to 1,000 queued messages are still sent.
+                            If you stop it, the messages that it has queued are still sent.
                             {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
                         </p>
                     )}
