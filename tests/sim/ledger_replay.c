@@ -42,11 +42,13 @@ void ledger_record_replay_start(struct world *world, const struct command *comma
     struct command_replay_start start;
     if (command_replay_start_decode(command->body, &start) != 0)
         return;
+    bool paced = start.request.action == REPLAY_SEND && token_name_is_valid(command->author.who);
     *replay_of(world, result->id) = (struct ledger_replay){
         .publisher_id = start.publisher_id,
         .discards = start.request.action == REPLAY_DISCARD,
         .names_filtered = start.detailed ? (start.request.states >> DELIVERY_FILTERED & 1u) != 0
                                          : !start.any_state && start.wanted == DELIVERY_FILTERED,
+        .settled_by_ms = paced ? result->time_ms : UINT64_MAX,
         .wanted = model_states_of(&start),
         .kinds = filter_kinds(start.filter)};
 }
@@ -74,6 +76,7 @@ static bool asks_for(const struct ledger *ledger, const struct ledger_replay *re
     if (!replay->discards && !replay->names_filtered)
         kinds &= ledger_options(&ledger->publishers[replay->publisher_id], seen)->kinds;
     return (replay->wanted >> told.state & 1u) != 0 && (kinds >> kind & 1u) != 0 &&
+           (told.state == MODEL_FILTERED || told.since_ms <= replay->settled_by_ms) &&
            !(told.cancelled && told.state == MODEL_DISCARDED);
 }
 
