@@ -350,12 +350,9 @@ static void describe_absence(struct diagnosis *diagnosis, const struct publisher
 {
     struct slice name = pull_name(view->publisher.options.target);
     char time[TIME_TEXT_SIZE];
-    print(diagnosis->text,
-          "The receiver is absent: the token %.*s has not polled since %s, or cannot reach its "
-          "service.",
+    print(diagnosis->text, "The receiver is absent: the token %.*s has not polled since %s.",
           (int)name.length, (const char *)name.data, time_text(since_ms, time));
-    diagnosis->advice = "Start the receiver and its service. It needs that token, which must have "
-                        "this topic. Waiting "
+    diagnosis->advice = "Start the receiver with that token, which must have this topic. Waiting "
                         "uses no attempts.";
     print(diagnosis->command, "postoffice forward URL");
 }

@@ -14,6 +14,7 @@ enum {
     AT_ONCE = 1,      /* A time that has always passed. */
     RETURN_MS = 1000, /* If the client of a poll that was woken takes longer, the next is woken. */
     LOOK_MS = 100,    /* So often a poll looks again at requests that it may not have yet. */
+    RECENT_WORKERS = 8,
     TEST_FETCH_MS = 2 * PULL_PATIENCE_MS,
     /* Polls that may not wait are told to pause, because of their token's others or of all. */
     TOKEN_FULL_SECONDS = 1,
@@ -24,6 +25,7 @@ struct poll {
     TAILQ_ENTRY(poll) link;
     uint64_t ticket;
     uint64_t worker;
+    bool is_named;
     bool tells_reading;
     uint32_t max;
     uint32_t retry_seconds;
@@ -41,9 +43,13 @@ struct pulled_publisher {
     uint64_t refused_ms; /* If not: since when. */
     uint32_t waiting;    /* Requests, without tests. */
     struct pull_suspects suspects;
-    /* The first and the last of the results in a row that have not reached a service; or 0. */
-    uint64_t unreached_from_ms;
-    uint64_t unreached_upto_ms;
+};
+
+/* A worker whose poll has ended still counts as there, since its next one may be on the way. */
+struct recent_worker {
+    uint64_t worker;
+    uint64_t until_ms;
+    bool is_named;
 };
 
 struct pull_receiver {
@@ -68,6 +74,7 @@ struct pull_receiver {
     uint64_t fetcher;
     uint32_t visit;
     uint64_t reporter; /* The worker of the last result, until the next poll; or 0. */
+    struct recent_worker recent[RECENT_WORKERS];
 };
 
 struct pull_queue {
@@ -194,6 +201,47 @@ struct demand pull_queue_demand(struct pull_queue *queue, uint32_t publisher_id,
     return (struct demand){.more = more, .visit = receiver->visit};
 }
 
+/* ---- Workers ---- */
+
+static void note_recent(struct pull_receiver *receiver, const struct poll *poll, uint64_t now_ms)
+{
+    struct recent_worker *slot = receiver->recent;
+    for (unsigned i = 1; i < RECENT_WORKERS && slot->worker != poll->worker; i++) {
+        struct recent_worker *each = &receiver->recent[i];
+        if (each->worker == poll->worker || each->until_ms < slot->until_ms)
+            slot = each;
+    }
+    *slot = (struct recent_worker){poll->worker, now_ms + PULL_PATIENCE_MS, poll->is_named};
+}
+
+/* It may be any recent worker without a name, which must not count twice. */
+static uint64_t new_unnamed(struct pull_queue *queue, struct pull_receiver *receiver)
+{
+    for (unsigned i = 0; i < RECENT_WORKERS; i++)
+        if (!receiver->recent[i].is_named)
+            receiver->recent[i].until_ms = 0;
+    return ++queue->unnamed;
+}
+
+static bool has_healthy_worker(const struct pulled_publisher *publisher, uint64_t now_ms)
+{
+    const struct pull_receiver *receiver = publisher->receiver;
+    const struct pull_suspects *suspects = &publisher->suspects;
+    const struct pull_request *request;
+    const struct poll *poll;
+    for (unsigned i = 0; i < RECENT_WORKERS; i++)
+        if (now_ms < receiver->recent[i].until_ms &&
+            !pull_suspects_has(suspects, receiver->recent[i].worker))
+            return true;
+    TAILQ_FOREACH(poll, &receiver->polls, link)
+    if (!pull_suspects_has(suspects, poll->worker))
+        return true;
+    TAILQ_FOREACH(request, &receiver->held, of_receiver)
+    if (!pull_suspects_has(suspects, request->worker))
+        return true;
+    return false;
+}
+
 /* ---- Requests ---- */
 
 /* Returns NULL if the publisher has gone, or has another receiver by now. */
@@ -288,7 +336,7 @@ static void expire(struct pull_queue *queue, struct pull_request *request, uint6
 {
     struct pulled_publisher *publisher = publisher_of(queue, request);
     if (publisher != NULL && request->receipt != 0)
-        pull_suspects_add(&publisher->suspects, request->worker, request->timeout_ms, now_ms);
+        (void)pull_suspects_add(&publisher->suspects, request->worker, request->timeout_ms, now_ms);
     if (request->is_check)
         (void)queue->events.allows(queue->events.context, request);
     end_request(queue, request,
@@ -309,7 +357,8 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
         if (publisher != NULL && publisher->is_allowed && !request->is_check &&
             (request->epoch == 0 ||
              pull_suspects_allow(&publisher->suspects, answer->worker, request->added_ms,
-                                 request->is_retry, answer->now_ms)))
+                                 request->is_retry, answer->now_ms) ||
+             !has_healthy_worker(publisher, answer->now_ms)))
             break;
     }
     return request;
@@ -366,18 +415,18 @@ static void note_reading(struct pull_queue *queue, const struct pull_receiver *r
         renew(queue, request, now_ms);
 }
 
-static void note_result(struct pulled_publisher *publisher, const struct pull_request *request,
+/* Where failures and answers alternate the message is to blame, and would go round for ever. */
+static void note_result(struct pulled_publisher *publisher, struct pull_request *request,
                         bool was_reached, uint64_t now_ms)
 {
     if (was_reached) {
         pull_suspects_remove(&publisher->suspects, request->worker);
-        publisher->unreached_from_ms = publisher->unreached_upto_ms = 0;
         return;
     }
-    pull_suspects_add(&publisher->suspects, request->worker, now_ms - request->fetched_ms, now_ms);
-    if (publisher->unreached_from_ms == 0)
-        publisher->unreached_from_ms = now_ms;
-    publisher->unreached_upto_ms = now_ms;
+    bool alternates = pull_suspects_add(&publisher->suspects, request->worker,
+                                        now_ms - request->fetched_ms, now_ms);
+    request->goes_back =
+        request->epoch != 0 && !alternates && has_healthy_worker(publisher, now_ms);
 }
 
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
@@ -455,7 +504,7 @@ static uint64_t worker_of(struct pull_queue *queue, struct pull_receiver *receiv
     uint64_t worker = poll->fetcher != 0 ? poll->fetcher : receiver->reporter;
     if (poll->max > 0 || poll->fetcher != 0)
         receiver->reporter = 0;
-    return worker != 0 ? worker : ++queue->unnamed;
+    return worker != 0 ? worker : new_unnamed(queue, receiver);
 }
 
 /* A poll that must not wait still stays while messages are granted for it, if there is room for
@@ -469,6 +518,7 @@ int pull_queue_poll(struct pull_queue *queue, const struct pull_poll *asked, uin
     struct poll *poll = memory_new(sizeof *poll);
     *poll = (struct poll){.ticket = ticket,
                           .worker = worker_of(queue, receiver, asked),
+                          .is_named = asked->fetcher != 0,
                           .tells_reading = asked->tells_reading,
                           .max = asked->max,
                           .fresh_until_ms = now_ms + PULL_FRESH_MS,
@@ -521,6 +571,7 @@ static void answer_poll(struct pull_queue *queue, struct pull_receiver *receiver
         receiver->seen_ms = now_ms;
     if (poll->end_ms <= now_ms && poll->end_ms > poll->fresh_until_ms)
         answer.has_more = wake_publishers(queue, receiver) || receiver->waiting_count > 0;
+    note_recent(receiver, poll, now_ms);
     remove_poll(queue, receiver, poll);
     queue->events.answer(queue->events.context, &answer);
 }
@@ -603,12 +654,7 @@ uint64_t pull_queue_absent_ms(const struct pull_queue *queue, uint32_t publisher
         return 0;
     if (!publisher->is_allowed)
         return publisher->refused_ms;
-    if (!publisher->receiver->is_present)
-        return publisher->receiver->seen_ms;
-    bool is_unreached =
-        publisher->unreached_from_ms + PULL_PATIENCE_MS <= publisher->unreached_upto_ms &&
-        publisher->receiver->seen_ms < publisher->unreached_upto_ms + PULL_SUSPECT_MS;
-    return is_unreached ? publisher->unreached_from_ms : 0;
+    return publisher->receiver->is_present ? 0 : publisher->receiver->seen_ms;
 }
 
 uint32_t pull_queue_count_absent(const struct pull_queue *queue, uint64_t for_ms, uint64_t now_ms)

@@ -10,7 +10,7 @@
  * *absent* when it has had neither a poll nor a fetched request for PULL_PATIENCE_MS.
  *
  * A *worker* is known by its `fetcher`, or else by the results that it brings. One that has failed
- * comes after the others (pull_suspects.h).
+ * comes after the others (pull_suspects.h), as long as a healthy one is there.
  *
  * Use: report events, then call pull_queue_run() at pull_queue_next_ms(). Times are monotonic.
  * Thread: the loop. */
@@ -40,6 +40,8 @@ struct pull_request {
     /* Set when it is fetched. */
     uint64_t receipt; /* 0: it waits. */
     uint64_t fetched_ms;
+    /* Set by pull_queue_settle(). */
+    bool goes_back; /* Another worker may reach its service: report it as TARGET_NOT_SENT. */
     /* Private. */
     struct pull_receiver *receiver;
     uint64_t added_ms;
@@ -104,8 +106,7 @@ void pull_queue_cancel(struct pull_queue *queue, uint32_t publisher_id);
 
 /* ---- Polls ---- */
 
-/* Removes and returns the fetched request that this receiver has a result for, or returns NULL.
- * Report one that has not reached its service as TARGET_NOT_SENT. */
+/* Removes and returns the fetched request that this receiver has a result for, or returns NULL. */
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
                                        uint64_t receipt, bool was_reached, uint64_t now_ms);
 /* Opens a poll, whatever its results. Errors: ERR_CONFLICT if another fetcher serves the token's
@@ -131,8 +132,7 @@ uint64_t pull_queue_next_ms(const struct pull_queue *queue); /* 0: never. */
 
 /* ---- State ---- */
 
-/* Returns since when nobody has asked for the publisher's requests, or has reached a service with
- * them; 0: it is not absent. */
+/* Returns since when nobody has asked for the publisher's requests; 0: it is not absent. */
 uint64_t pull_queue_absent_ms(const struct pull_queue *queue, uint32_t publisher_id);
 /* Returns how many publishers have been absent for so long or longer. */
 uint32_t pull_queue_count_absent(const struct pull_queue *queue, uint64_t for_ms, uint64_t now_ms);

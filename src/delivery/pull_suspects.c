@@ -16,6 +16,7 @@ struct pull_suspect {
     uint64_t since_ms;
     uint64_t until_ms;
     uint64_t next_ms; /* It gets nothing before. */
+    bool has_recovered;
 };
 
 static struct pull_suspect *find(const struct pull_suspects *suspects, uint64_t worker)
@@ -39,22 +40,30 @@ static struct pull_suspect *make_room(struct pull_suspects *suspects, uint64_t n
     return &suspects->all[suspects->count++];
 }
 
-void pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
+bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
                        uint64_t now_ms)
 {
     struct pull_suspect *suspect = find(suspects, worker);
-    if (suspect == NULL) {
-        suspect = make_room(suspects, now_ms);
+    bool alternates = suspect != NULL && suspect->has_recovered && now_ms < suspect->until_ms;
+    if (suspect == NULL || suspect->has_recovered) {
+        suspect = suspect != NULL ? suspect : make_room(suspects, now_ms);
         *suspect = (struct pull_suspect){.worker = worker, .since_ms = now_ms};
     }
     suspect->until_ms = now_ms + PULL_SUSPECT_MS + HELD_FACTOR * held_ms;
+    return alternates;
 }
 
 void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker)
 {
     struct pull_suspect *suspect = find(suspects, worker);
     if (suspect != NULL)
-        *suspect = suspects->all[--suspects->count];
+        suspect->has_recovered = true;
+}
+
+bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker)
+{
+    const struct pull_suspect *suspect = find(suspects, worker);
+    return suspect != NULL && !suspect->has_recovered;
 }
 
 /* The pause grows with the time that it has been failing, since its line may be metered. */
@@ -71,7 +80,7 @@ bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, 
                          bool is_retry, uint64_t now_ms)
 {
     const struct pull_suspect *suspect = find(suspects, worker);
-    return suspect == NULL ||
+    return suspect == NULL || suspect->has_recovered ||
            (suspect->next_ms <= now_ms &&
             (added_ms + LEFT_MS <= now_ms || (suspect->until_ms <= now_ms && !is_retry)));
 }

@@ -23,11 +23,13 @@ struct pull_suspects {
 };
 void pull_suspects_close(struct pull_suspects *suspects);
 
-/* Notes that a worker has failed at a request that it has held for so long. */
-void pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
+/* Notes that a worker has failed at a request that it has held for so long. Returns whether it has
+ * also failed a short time ago, and has reached its service in between. */
+bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
                        uint64_t now_ms);
 /* Notes that its service has answered. */
 void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker);
+bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker);
 void pull_suspects_note_fetch(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
 /* Returns whether a worker may have a request that has waited since `added_ms`. */
 bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, uint64_t added_ms,

@@ -114,10 +114,10 @@ static void on_end(void *context, struct pull_request *queued, enum pull_end end
         request_free(request_of(queued));
         return;
     }
-    attempt.response = slice_text(
-        end == PULL_TIMED_OUT ? "it was fetched, and no result came within seconds_timeout"
-                              : "nobody has fetched it: that needs the token which the "
-                                "target names, with this topic, and a service that it can reach");
+    attempt.response = slice_text(end == PULL_TIMED_OUT
+                                      ? "it was fetched, and no result came within seconds_timeout"
+                                      : "nobody has fetched it: that needs the token which the "
+                                        "target names, with this topic");
     report(
         context, request_of(queued), attempt,
         (struct target_result){.end = end == PULL_NOT_SENT ? TARGET_NOT_SENT : TARGET_ATTEMPTED});
@@ -143,7 +143,7 @@ static void take_result(struct pull_target *target, struct request *request,
     const struct answered_request answered = {.outgoing = &request->outgoing,
                                               .is_test = request->send.test};
     kept_answer_take(&target->answer, &answered, &attempt);
-    if (status == 0 && !request->send.test) /* Another worker may reach its service. */
+    if (request->queued.goes_back)
         result.end = TARGET_NOT_SENT;
     if (status == 0 && attempt.response.length == 0)
         attempt.response = slice_text("the receiver cannot reach its service");

@@ -54,7 +54,7 @@ def test_without_a_url_it_prints_and_checks_signatures(orders, new_forward):
 
 @pytest.mark.sanitize
 def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
-    orders.publisher(TARGET, guarantee="at_most_once", max_attempts=1)
+    publisher = orders.publisher(TARGET, guarantee="at_most_once", max_attempts=1)["id"]
     forward = new_forward([orders], receiver.url)
     receiver.behaviour = fail(302, headers={"location": receiver.url}, body=b"moved \xff" * 99999)
     dead = orders.wait_state(orders.publish("redirected")["id"], "dead")["deliveries"][0]
@@ -71,11 +71,11 @@ def test_what_the_service_does_is_the_result(orders, receiver, new_forward):
 
     receiver.down()
     message = orders.publish("waits")["id"]
-    forward.wait_output("cannot connect to the service")
+    wait_until(lambda: len(delivery(orders, message)["history"]) > 1, "it is tried again")
+    assert "forwards to" in orders.publisher_state(publisher)["diagnosis"]["advice"]
     receiver.behaviour = fail(503, headers={"retry-after": "600"})
     receiver.up()
-    (refusal,) = wait_until(lambda: delivery(orders, message)["history"], "it is refused")
-    assert refusal["status"] == 503
+    wait_until(lambda: delivery(orders, message)["history"][-1]["status"] == 503, "it is refused")
     soon = (datetime.now(timezone.utc) + timedelta(minutes=5)).isoformat()
     assert delivery(orders, message)["next_attempt_at"] > soon
     assert forward.stop() == 0

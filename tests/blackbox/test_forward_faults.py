@@ -76,17 +76,35 @@ def test_without_its_service_it_leaves_the_work_to_others(centre, new_receiver, 
     publisher = centre.publisher(TARGET, ordering="strict", **NO_RETRY)["id"]
     down, up = new_receiver(ok), new_receiver(ok)
     down.down()
-    broken = new_forward([centre], down.url)
-    centre.publish_many(range(20))
-    broken.wait_output("cannot connect to the service")
-    wait_until(lambda: cause(centre, publisher) == "absent", "it has stopped polling")
     healthy = new_forward([centre], up.url)
+    healthy.wait_output("fetching from")
+    broken = new_forward([centre], down.url)
+    published = []
+
+    def has_failed():
+        published.append(centre.publish(1))
+        return "refused" in broken.output()
+
+    wait_until(has_failed, "it has given a request back")
+    centre.publish_many(range(20))
     centre.wait_backlog(publisher)
     assert healthy.stop() == 0
     down.up()
     centre.wait_state(centre.publish("back")["id"], "delivered")
-    assert [each.marked for each in up.arrived() + down.arrived()] == [False] * 21
+    marks = [each.marked for each in up.arrived() + down.arrived()]
+    assert marks == [False] * (len(published) + 21)
     assert broken.stop() == 0
+
+
+@pytest.mark.parametrize("workers", [1, 2])
+def test_the_circuit_opens_when_no_worker_has_a_service(centre, receiver, new_forward, workers):
+    publisher = centre.publisher(TARGET, **NO_RETRY)["id"]
+    receiver.down()
+    for _ in range(workers):
+        new_forward([centre], receiver.url, "--max=1").wait_output("fetching from")
+    centre.publish_many(range(40))
+    wait_until(lambda: cause(centre, publisher) == "circuit_open", "the circuit opens")
+    assert "refused" in centre.publisher_state(publisher)["last_error"]["text"]
 
 
 @pytest.mark.sanitize

@@ -84,7 +84,7 @@ def test_statuses_mean_what_they_mean_for_any_target(orders):
         assert not is_marked(request)
         settle(orders, [request], status, body=f"no: {status}")
     history = orders.wait_state(message, "dead")["deliveries"][0]["history"]
-    assert [each["class"] for each in history] == ["http_4xx"] * 2
+    assert [each["class"] for each in history] == ["connect"] * 2 + ["http_4xx"] * 2
     assert history[-1]["response"] == "no: 422"
     orders.publish("later")
     settle(orders, fetch(orders), 429, retry_after=600)
@@ -159,18 +159,20 @@ def test_an_absent_receiver_uses_no_attempts_and_is_shown(orders):
     assert cause(orders, publisher) != "absent"
 
 
-def test_a_receiver_that_never_reaches_its_service_is_absent(orders):
+@pytest.mark.parametrize("workers", [[{}], [{"fetcher": "a"}, {"fetcher": "b"}]])
+def test_status_0_for_some_messages_does_not_hold_up_the_others(orders, workers):
     publisher = orders.publisher(TARGET, seconds_retry=3600, retry_max_seconds=3600)["id"]
-    message = orders.publish(1)["id"]
-
-    def gives_back():
-        settle(orders, fetch(orders), 0)
-        return cause(orders, publisher) == "absent"
-
-    wait_until(gives_back, "it is absent")
-    settle(orders, fetch(orders))
-    assert orders.wait_state(message, "delivered")["deliveries"][0]["attempts"] == 1
-    assert cause(orders, publisher) is None
+    orders.publish_many(range(400))
+    statuses = []
+    for worker in workers * 100:
+        requests = poll(orders, wait_seconds=1, **worker)["data"]
+        results = [result(each, 200 if int(each["body"]) % 10 else 0) for each in requests]
+        poll(orders, results, max=0, **worker)
+        statuses += [each["status"] for each in results]
+        assert statuses.count(0) <= 40 * len(workers), "they come again without a backoff"
+        if statuses.count(200) == 360:
+            break
+    wait_until(lambda: orders.publisher_state(publisher)["delivered"] == 360, "the others arrive")
 
 
 def test_messages_expire_while_nobody_fetches(orders):

@@ -261,13 +261,14 @@ void pullers_proposed(struct node *node, const struct command *command)
 
 /* ---- The node ---- */
 
-bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached)
+bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached, bool *goes_back)
 {
     for (uint32_t name = 0; name < PULL_TOKENS; name++) {
         struct pull_request *queued = pull_queue_settle(queue_of(node), slice_text(names[name]),
                                                         receipt, was_reached, node_clock_ms(node));
         if (queued == NULL)
             continue;
+        *goes_back = queued->goes_back;
         pulled_free(node, container_of(queued, struct pulled, queued));
         return true;
     }

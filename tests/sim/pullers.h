@@ -42,7 +42,7 @@ void pullers_cancel(void *node, uint32_t publisher_id);
 void pullers_proposed(struct node *node, const struct command *command);
 
 /* A result arrives. Returns false if it is stale. */
-bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached);
+bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached, bool *goes_back);
 /* Call it after each of the node's turns. */
 void pullers_turn(struct node *node);
 void pullers_crash(struct node *node);

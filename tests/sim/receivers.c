@@ -66,8 +66,10 @@ static void on_answer(struct event *event)
     struct node *node = event->owner;
     /* A worker reports only a status, or that it has found no service. */
     bool has_result = request->attempt.status != 0 || request->attempt.class == ATTEMPT_CONNECT;
+    bool goes_back = false;
     if (request->receipt != 0 &&
-        !(has_result && pullers_settle(node, request->receipt, request->attempt.status != 0))) {
+        !(has_result &&
+          pullers_settle(node, request->receipt, request->attempt.status != 0, &goes_back))) {
         node->requests--;
         event_drop(event);
         return;
@@ -83,7 +85,7 @@ static void on_answer(struct event *event)
         hold_until_ms = node_wall_ms(node) + request->retry_after_ms;
         oracle_held(node, request->sends, request->index, hold_until_ms);
     }
-    if (request->receipt != 0 && request->attempt.status == 0)
+    if (goes_back)
         report(request, TARGET_NOT_SENT, 0);
     else
         report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED, hold_until_ms);

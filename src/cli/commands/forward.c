@@ -3,8 +3,7 @@
  *
  *     a poll --> working --> done --> the next poll, or a report if that one is waiting
  *
- * Results are sent until the node has answered, and a repeated one is merely stale. While the
- * service takes no connections nothing is fetched, so that other workers get the requests. */
+ * Results are sent until the node has answered, and a repeated one is merely stale. */
 #include "base/bounds.h"
 #include "base/clock.h"
 #include "base/endpoint.h"
@@ -38,7 +37,6 @@ enum {
     PATIENCE_DOUBLINGS_MAX = 3,
     /* Results in a poll that is silent for so long go again in a report: it may not be waiting. */
     REPEAT_MS = 2000,
-    CHECK_MS = 1000,           /* Between the tries of a service that takes no connections. */
     INTERVAL_WAIT_SECONDS = 2, /* Time for the node to grant what has gathered. */
     FAILURES_AT_STOP = 4,
 };
@@ -58,9 +56,6 @@ struct forwarder {
     uint32_t failed_reports; /* In a row, up to PATIENCE_DOUBLINGS_MAX. */
     bool has_repeated;       /* The node may have some results already. */
     bool has_more;           /* The last poll has left messages at the node. */
-    bool lacks_service;
-    struct forward_job *check;
-    uint64_t check_ms; /* When the next one is due; 0: it is under way, or none is needed. */
     uint32_t working;
     struct forward_jobs done;
     struct forward_jobs spare;
@@ -93,41 +88,6 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* ---- A service that takes no connections ---- */
-
-static void on_checked(struct http_call *call)
-{
-    struct forward_job *job = container_of(call, struct forward_job, call);
-    struct forwarder *forwarder = container_of(job->service, struct forwarder, service);
-    (void)forward_job_end(job);
-    forwarder->lacks_service = job->lacks_service;
-    if (job->lacks_service)
-        forwarder->check_ms = clock_ms() + CHECK_MS;
-    else
-        fputs("the service takes connections again\n", stderr);
-}
-
-static void note_lost_service(struct forwarder *forwarder, uint64_t now_ms)
-{
-    if (forwarder->lacks_service)
-        return;
-    fputs("cannot connect to the service: nothing is fetched until that works\n", stderr);
-    forwarder->lacks_service = true;
-    forwarder->check_ms = now_ms + CHECK_MS;
-}
-
-/* Returns when to look again; 0: never. */
-static uint64_t check_service(struct forwarder *forwarder, uint64_t now_ms)
-{
-    if (forwarder->check_ms != 0 && forwarder->check_ms <= now_ms) {
-        forwarder->check_ms = 0;
-        forward_job_make_check(forwarder->check);
-        forwarder->lacks_service =
-            forward_job_begin(forwarder->check, &forwarder->service, on_checked);
-    }
-    return forwarder->check_ms;
-}
-
 /* ---- Requests ---- */
 
 static void keep_result(struct forwarder *forwarder, struct forward_job *job, uint64_t now_ms)
@@ -146,8 +106,6 @@ static void on_called(struct http_call *call)
     if (!forward_job_end(job))
         return;
     forwarder->working--;
-    if (job->lacks_service)
-        note_lost_service(forwarder, clock_ms());
     keep_result(forwarder, job, clock_ms());
 }
 
@@ -454,8 +412,8 @@ static uint64_t send_due(struct forwarder *forwarder, uint64_t now_ms)
         return forwarder->retry_ms;
     if (forwarder->working > 0 && now_ms < forwarder->gather_ms)
         return forwarder->gather_ms;
-    bool may_poll = forwarder->poll.easy == NULL && forwarder->working < forwarder->max &&
-                    !forwarder->lacks_service && !is_stopping;
+    bool may_poll =
+        forwarder->poll.easy == NULL && forwarder->working < forwarder->max && !is_stopping;
     if (may_poll && now_ms >= forwarder->rest_ms)
         begin_poll(forwarder, &forwarder->poll, forwarder->max - forwarder->working, now_ms);
     uint64_t report_ms = TAILQ_EMPTY(&forwarder->done) ? reading_due_ms(forwarder) : now_ms;
@@ -515,7 +473,6 @@ static void run_loop(struct forwarder *forwarder)
         uint64_t next_ms = send_due(forwarder, now_ms);
         next_ms = sooner(next_ms, check_silence(forwarder, &forwarder->poll, now_ms));
         next_ms = sooner(next_ms, check_silence(forwarder, &forwarder->report, now_ms));
-        next_ms = sooner(next_ms, check_service(forwarder, now_ms));
         uint64_t wait_ms = is_stopping ? STOPPING_TURN_MS : TURN_MS_MAX;
         if (next_ms != 0 && next_ms - now_ms < wait_ms)
             wait_ms = next_ms - now_ms;
@@ -582,9 +539,6 @@ static void forwarder_close(struct forwarder *forwarder)
     signal(SIGTERM, SIG_DFL);
     forward_channel_close(&forwarder->poll);
     forward_channel_close(&forwarder->report);
-    if (forwarder->check->service != NULL)
-        http_call_cancel(&forwarder->check->call);
-    forward_job_free(forwarder->check);
     TAILQ_CONCAT(&forwarder->spare, &forwarder->poll.results, link);
     TAILQ_CONCAT(&forwarder->spare, &forwarder->report.results, link);
     TAILQ_CONCAT(&forwarder->spare, &forwarder->done, link);
@@ -629,7 +583,6 @@ static int run(struct invocation *invocation)
     TAILQ_INIT(&forwarder.spare);
     forward_channel_open(&forwarder.poll, invocation);
     forward_channel_open(&forwarder.report, invocation);
-    forwarder.check = memory_new_zeroed(1, sizeof *forwarder.check);
     curl_global_init(CURL_GLOBAL_DEFAULT);
     interrupted = forwarder.multi = curl_multi_init();
     forward_service_open(&forwarder.service, (uint32_t)forwarder.max, forward_job_allows);

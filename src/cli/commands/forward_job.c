@@ -80,7 +80,7 @@ bool forward_job_read(struct forward_job *job, struct json_scan *scan,
     job->method = HTTP_POST;
     job->head.field_count = 0;
     job->field_count = job->response.length = 0;
-    job->is_late = job->may_repeat = job->is_in_doubt = job->lacks_service = false;
+    job->is_late = job->may_repeat = job->is_in_doubt = false;
     job->retry_seconds = job->status = 0;
     job->failure = job->headers = slice_of(NULL, 0);
     while (good && json_scan_member(scan, &name, &value)) {
@@ -109,15 +109,6 @@ bool forward_job_read(struct forward_job *job, struct json_scan *scan,
     json_scan_leave(scan, KIND_ARRAY);
     return good && scan->failure == NULL && job->receipt.length > 0 && seconds > 0 &&
            seconds <= INT32_MAX / 1000;
-}
-
-/* It has always expired, so forward_job_allows() refuses it once it has a connection. */
-void forward_job_make_check(struct forward_job *job)
-{
-    enum { CHECK_MS = 10 * 1000 };
-    arena_close(&job->arena);
-    job->head.target = slice_text("/");
-    job->timeout_ms = CHECK_MS;
 }
 
 static bool is_link(const struct forward_job *job)
@@ -232,7 +223,7 @@ bool forward_job_begin(struct forward_job *job, struct forward_service *service,
     write_url(&url, service->url, job->head.target);
     bool fits = url.length <= BOUND_TARGET;
     if (fits)
-        begin_call(job, encoder_slice(&url), job->expires_ms == 0);
+        begin_call(job, encoder_slice(&url), false);
     else
         fail(job, 0, slice_text("the URL with the path is too long"));
     encoder_close(&url);
@@ -291,7 +282,6 @@ bool forward_job_end(struct forward_job *job)
     if (repeats(job))
         return false;
     bool is_unsent = attempt->status == 0 && !attempt_may_have_arrived(attempt);
-    job->lacks_service = is_unsent && !exchange->not_sent;
     if (exchange->not_sent && !job->is_in_doubt) {
         forward_job_give_back(job);
     } else if (attempt->status >= 200 && attempt->status <= (job->is_in_doubt ? 299 : 599)) {

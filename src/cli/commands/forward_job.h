@@ -38,7 +38,6 @@ struct forward_job {
     /* The result. */
     bool is_late; /* There is none: the node's time-out has passed. */
     unsigned status;
-    bool lacks_service;   /* No connection could be made. */
     struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
@@ -49,8 +48,6 @@ struct forward_job {
 /* Reads the next element of a poll's `data`. Returns false if it is no request. */
 bool forward_job_read(struct forward_job *job, struct json_scan *scan,
                       const struct forward_reading *reading, uint64_t now_ms);
-/* Makes it a job that only connects to the service. */
-void forward_job_make_check(struct forward_job *job);
 /* Gives it the result of one that has expired. */
 void forward_job_give_back(struct forward_job *job);
 /* Returns false if the job has its result already. Otherwise done() will be called, and must call

@@ -117,11 +117,11 @@ static void report(struct run *run, struct pull_request *queued, enum attempt_cl
                                     .status = class == ATTEMPT_OK ? 200 : 0,
                                     .started_ms = queued->fetched_ms,
                                     .duration_ms = (uint32_t)(now_ms - queued->fetched_ms)};
-    const struct target_result result = {.publisher_id = queued->publisher_id,
-                                         .token = queued->token,
-                                         .end = class == ATTEMPT_CONNECT ? TARGET_NOT_SENT
-                                                                         : TARGET_ATTEMPTED,
-                                         .attempt = &attempt};
+    const struct target_result result = {
+        .publisher_id = queued->publisher_id,
+        .token = queued->token,
+        .end = queued->receipt == 0 || queued->goes_back ? TARGET_NOT_SENT : TARGET_ATTEMPTED,
+        .attempt = &attempt};
     run->messages[request->position].timeouts += class == ATTEMPT_TIMEOUT;
     if (class == ATTEMPT_OK) {
         run->messages[request->position].delivered_ms = now_ms;
