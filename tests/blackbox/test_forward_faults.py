@@ -203,7 +203,8 @@ def test_it_works_with_a_released_one(new_node, new_receiver, request, programs)
     publisher = node.publisher(TARGET)["id"]
     up, down = new_receiver(ok), new_receiver(ok)
     down.down()
-    for service in (up, down):
+    # A node of 0.5.0 lets a worker without its service hold up the others.
+    for service in (up, up if node.binary == OLD else down):
         forward = Forward([node.url], service.url)
         forward.command[0] = programs[1]
         request.addfinalizer(forward.start().close)
