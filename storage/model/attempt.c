@@ -4,6 +4,7 @@
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/memory.h"
+#include "base/slice_parse.h"
 #include "feature_level.h"
 
 void attempt_serialize(struct serializer *s, struct attempt *attempt)
@@ -114,15 +115,6 @@ bool attempt_may_have_arrived(const struct attempt *attempt)
     return attempt_means(attempt, MEANS_IN_DOUBT);
 }
 
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-    size_t length = strlen(prefix);
-    if (text->length < length || memcmp(text->data, prefix, length) != 0)
-        return false;
-    *text = slice_of(text->data + length, text->length - length);
-    return true;
-}
-
 /* The texts are those of Envoy's router. After retries of its own it names only the last reason, in
  * other words, and an earlier try may have arrived. */
 void attempt_see_through_envoy(struct attempt *attempt)
@@ -136,11 +128,11 @@ void attempt_see_through_envoy(struct attempt *attempt)
                                          "remote refused stream reset"};
     struct slice text = attempt->response;
     if (attempt->status != 503 || attempt->class != ATTEMPT_HTTP_5XX ||
-        !take_prefix(&text, "upstream connect error or disconnect/reset before headers"))
+        !slice_take_prefix(&text, "upstream connect error or disconnect/reset before headers"))
         return;
-    if (take_prefix(&text, ". reset reason: "))
+    if (slice_take_prefix(&text, ". reset reason: "))
         for (size_t i = 0; i < sizeof unsent / sizeof *unsent; i++)
-            if (take_prefix(&text, unsent[i]))
+            if (slice_take_prefix(&text, unsent[i]))
                 return;
     attempt->class = ATTEMPT_PROTOCOL;
 }
