@@ -106,6 +106,8 @@ class Operation:
         content_type = answer.headers["content-type"].split(";")[0]
         assert content_type in content, f"{self} does not name {content_type}"
         media = content[content_type]
+        if content_type == "application/problem+json":
+            assert answer.json()["code"] in self._document.error_codes, answer
         if "x-line" in media:
             for line in answer.body.splitlines():
                 self._document.validate(media["x-line"], json.loads(line))
@@ -165,6 +167,8 @@ class Document:
             if method in item
         ]
         self.delivery = Delivery(self)
+        codes = content["components"]["schemas"]["Problem"]["properties"]["code"]["x-codes"]
+        self.error_codes = {each["code"]: each["statuses"] for each in codes}
 
     def __getitem__(self, identity):
         [found] = [each for each in self.operations if each.id == identity]

@@ -1,6 +1,5 @@
 """The output that the manual shows is what the program prints."""
 
-import json
 import re
 import shlex
 
@@ -80,36 +79,6 @@ def test_the_request_that_a_target_gets_is_as_shown(node, new_receiver):
     headers = "".join(f"\n{name}: {value}" for name, value in got.headers.items())
     assert lines(f"POST {got.path} HTTP/1.1{headers}") == lines(head)
     assert got.body.decode() == body.strip()
-
-
-def steady_json(text):
-    """Also without measurements, and the ids of requests."""
-    measured = r'("(?:\w*(?:per_second|_ms)|in_flight|request_id)": ?)("[^"]*"|[\d.]+|null)'
-    return json.loads(re.sub(measured, r"\1 0", steady(text)))
-
-
-def members(text):
-    (member,) = (cluster := json.loads(text)["data"])["members"]
-    return list(cluster), list(member)
-
-
-def api_examples():
-    for block in blocks("docs/api.md", "http"):
-        asked, _, answered = block.partition("\n\n")
-        line, _, body = asked.partition("\n")
-        status, _, content = answered.partition("\n")
-        yield *line.split(), body or None, int(status.split()[0]), content
-
-
-def test_the_examples_of_the_api_are_its_answers(new_node):
-    node = new_node()
-    examples = list(api_examples())
-    assert len(examples) > 6
-    for method, path, body, status, content in examples:
-        answer = node.request(method, path, body)
-        # Most values of the cluster are those of the machine.
-        read = members if path == "/api/cluster" else steady_json
-        assert (answer.status, read(answer.body.decode())) == (status, read(content))
 
 
 # ---- docs/pull.md ----

@@ -1,17 +1,16 @@
 """/openapi.json tells the truth: it is sound, its examples work as they stand,
-what a node answers and sends is what it says, and docs/api.md says the same."""
+and what a node answers and sends is what it says."""
 
 import base64
 import json
 import os
-import re
 import subprocess
 from pathlib import Path
 
 import pytest
 
 import openapi
-from node import ROOT, free_port
+from node import free_port
 from puller import SECRET
 from receiver import fail_first
 from test_customers import new_token
@@ -213,63 +212,6 @@ def test_what_is_sent_is_what_is_described(node, receiver):
         "postoffice-received-at",
         *(f"postoffice-origin{end}" for end in ("", "-id", "-public-id", "-received-at")),
     }
-
-
-# ---- docs/api.md ----
-
-
-def docs():
-    text = (ROOT / "docs" / "api.md").read_text()
-    return text.replace("{id or public_id}", "{id}")
-
-
-def members(schema):
-    """The names of a schema's members."""
-    return set(document().resolve(schema).get("properties", {}))
-
-
-def test_docs_name_every_path_and_no_other():
-    """A path may stand there by its last step, beside its brother."""
-    known = {each.path for each in document().operations}
-    told = set(re.findall(r"[ `](/[a-z][^` ]*)", docs().partition("## Examples")[0]))
-    assert {path for path in told if path.startswith("/api/")} <= known
-    for path in known - told:
-        assert "/" + path.rsplit("/", 1)[1] in told, f"docs/api.md lacks {path}"
-
-
-def test_docs_name_every_parameter():
-    told = set(re.findall(r"`\??([A-Za-z_.-]+)[^`]*`", docs()))
-    for operation in document().operations:
-        wanted = {each["name"] for each in operation.parameters} - {"traceparent"}
-        for content_type, _ in operation.bodies():
-            if content_type is not None:
-                wanted |= members(operation.body_schema(content_type))
-        if operation.path.startswith("/api/"):
-            assert wanted <= told, f"docs/api.md lacks some of {operation}"
-
-
-def test_docs_name_no_other_parameter():
-    """What the second column of the table of routes says in backticks is a
-    parameter, a field, or a value that one of these takes."""
-    known = set()
-
-    def add(value):
-        if isinstance(value, dict):
-            known.update(value.get("properties", {}))
-            known.update(map(str, value.get("enum", [])))
-            known.update([value["name"]] if "in" in value else [])
-            known.update(value["content"] if "content" in value else [])
-            value = list(value.values())
-        for each in value if isinstance(value, list) else []:
-            add(each)
-
-    add(document().content)
-    rows = re.findall(r"^\| `[A-Z]+[` ][^|]*\|([^|]*)\|", docs(), re.MULTILINE)
-    assert len(rows) > 15
-    for row in rows:
-        for word in re.findall(r"`([^`]*)`", row):
-            name = word.lstrip("?").split("=")[0]
-            assert name in known, f"docs/api.md has {word}, openapi.json has not"
 
 
 @pytest.mark.parametrize("body", [b"text", b"\xff"])

@@ -13,11 +13,14 @@ export interface paths {
         };
         /**
          * Find messages
-         * @description Returns the messages that match all parameters.
+         * @description Returns the messages that match all parameters, newest first.
          */
         get: operations["searchMessages"];
         put?: never;
-        /** Publish a message */
+        /**
+         * Publish a message
+         * @description Stores one message for all publishers of its topic. To retry safely after a 504 or a lost response, send an `Idempotency-Key`.
+         */
         post: operations["publishMessage"];
         delete?: never;
         options?: never;
@@ -34,7 +37,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Publish several messages, all or none */
+        /**
+         * Publish in bulk
+         * @description Stores several messages in one topic, all or none. They share their attributes, ordering key and schedule.
+         */
         post: operations["publishBulk"];
         delete?: never;
         options?: never;
@@ -52,8 +58,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Publish one message per line
-         * @description Each line is a message as for publishMessage, of any topic. With `Idempotency-Key: K` the n-th message has the key `K:n`. A line may have its own `idempotency_key` instead (not with `group`), and its own `traceparent`.
+         * Publish a batch
+         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead (not with `group`), and its own `traceparent`.
          */
         post: operations["publishBatch"];
         delete?: never;
@@ -71,7 +77,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Publish a message for later */
+        /**
+         * Schedule a message
+         * @description The same as `POST /api/messages`, but `schedule_at` is required.
+         */
         post: operations["scheduleMessage"];
         delete?: never;
         options?: never;
@@ -92,13 +101,13 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** A message and its deliveries */
+        /** Show a message */
         get: operations["getMessage"];
         put?: never;
         post?: never;
         /**
          * Erase a message
-         * @description Payload, key, attributes and kept answers are never again served, sent or backed up. Undelivered deliveries count as discarded. It needs feature level 6.
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. Needs feature level 6.
          */
         delete: operations["eraseMessage"];
         options?: never;
@@ -142,7 +151,7 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** Show the request that the target would get now */
+        /** Preview the request to a target */
         get: operations["showRequest"];
         put?: never;
         post?: never;
@@ -167,7 +176,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Retry dead, ambiguous or discarded deliveries */
+        /**
+         * Retry a message
+         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay.
+         */
         post: operations["retryMessage"];
         delete?: never;
         options?: never;
@@ -191,8 +203,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Discard deliveries
-         * @description Without a publisher it also cancels a scheduled message: the message is discarded for all publishers, also for later ones, and its schedule_at becomes the time of the cancellation.
+         * Discard a message
+         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation.
          */
         post: operations["discardMessage"];
         delete?: never;
@@ -208,7 +220,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List topics by id */
+        /**
+         * List topics
+         * @description Returns the topics in the order of their ids.
+         */
         get: operations["listTopics"];
         put?: never;
         /** Create a topic */
@@ -224,12 +239,15 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
         };
-        /** Show a topic with its counts */
+        /** Show a topic */
         get: operations["getTopic"];
         put?: never;
         post?: never;
@@ -246,7 +264,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -254,8 +275,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Cancel a key's scheduled messages
-         * @description No publisher gets them, not even a later one, unless a retry names them. A token of role publish may do this if it has may_cancel. It needs feature level 6.
+         * Cancel scheduled messages
+         * @description Cancels all scheduled messages with one ordering key. No publisher gets them, not even a future one, unless you retry them by id. A token of the role `publish` may also do this if it has `may_cancel`. Needs feature level 6.
          */
         post: operations["cancelMessages"];
         delete?: never;
@@ -269,7 +290,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -277,8 +301,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Erase all messages of a key
-         * @description Payload, key, attributes and kept answers are never again served, sent or backed up. Undelivered deliveries count as discarded. It needs feature level 6.
+         * Erase the messages of an ordering key
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. Needs feature level 6.
          */
         post: operations["eraseMessages"];
         delete?: never;
@@ -292,7 +316,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -300,8 +327,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Name the options that a change would alter
-         * @description Takes the body of a PATCH and changes nothing. It also compares the inbox's secret.
+         * Preview a change of a topic
+         * @description Takes the body of a PATCH, and names the options that it would alter, including the inbox's secret. Nothing is changed.
          */
         post: operations["compareTopic"];
         delete?: never;
@@ -315,14 +342,17 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
         };
         /**
-         * List the names and targets that a topic's publishers had before
-         * @description The oldest first. Files of definitions are matched with them. A deleted publisher is listed while the topic has a message from before its deletion.
+         * List former publishers
+         * @description Returns the names and targets that the topic's publishers had before they were changed or deleted, oldest first. Entries of a definitions file are matched against them. A deleted publisher is listed while the topic has a message from before its deletion.
          */
         get: operations["listFormerPublishers"];
         put?: never;
@@ -338,14 +368,17 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
         };
         /**
-         * List the last requests that a topic's inbox has refused
-         * @description Up to 20, the newest first. The node that is asked answers from its memory: its own refusals, and those that other members have told it since it started, which they do twice a second.
+         * List refused webhooks
+         * @description Returns the last 20 kinds of requests that the topic's inbox has refused, newest first. Nodes exchange their refusals twice a second and keep them in memory, so the list begins when this node started.
          */
         get: operations["listRefusals"];
         put?: never;
@@ -361,7 +394,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 topic: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -369,8 +405,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Store another sender's webhook as a message
-         * @description The topic's `inbox` says how the request must be signed. An inbox of the kind `token` wants a token that may publish: as Bearer, as the password of Basic, in its inbox_auth_header, or in the query as `token` or `access_token`. Other parameters are kept. HEAD and OPTIONS get 200, and so does a GET with the inbox_challenge.
+         * Receive a webhook
+         * @description Stores a third party's webhook, with any body, as a message. The topic's `inbox` option says how the request must be signed. An inbox of the kind `token` requires a token that may publish: as a bearer token, as the password of basic authentication, in the `inbox_auth_header`, or in the query as `token` or `access_token`. Other query parameters are stored with the message. HEAD and OPTIONS return 200, and so does a GET with the `inbox_challenge`.
          */
         post: operations["postToInbox"];
         delete?: never;
@@ -384,7 +420,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -392,13 +431,13 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Take messages from another Postoffice
-         * @description Only a publisher of type postoffice sends this request. Needs feature level 5.
+         * Receive messages over a link
+         * @description Only another Postoffice sends this request, from a publisher of type `postoffice`. Needs feature level 5.
          */
         post: operations["takeLink"];
         /**
-         * Forget the links of a site
-         * @description For a site that is closed. If it sends again, it is listed again.
+         * Remove the links of a site
+         * @description Use this when a site has closed, so that its missing heartbeats raise no alert. Its messages stay. If the site sends again, it is listed again.
          */
         delete: operations["forgetLink"];
         options?: never;
@@ -416,8 +455,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Fetch requests, and bring their results
-         * @description Returns the requests of the publishers whose target is pull://NAME/PATH, where NAME is that of the caller's token. A poll that has waited for a second ends empty when there is work: poll again at once. It is safe to repeat. 409 second_fetcher: the token has a link, and another fetcher.
+         * Pull deliveries
+         * @description A long poll that fetches the requests of all publishers whose target is `pull://NAME/PATH`, where NAME is the name of the caller's token. The same call reports the results of requests fetched earlier. A poll that has waited for a second returns empty when work arrives, so poll again at once. A poll is safe to retry.
          */
         post: operations["pull"];
         delete?: never;
@@ -433,7 +472,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the links that lead here, by topic and site */
+        /**
+         * List incoming links
+         * @description Returns the links over which sites send to this cluster, ordered by topic and site.
+         */
         get: operations["listLinks"];
         put?: never;
         post?: never;
@@ -450,10 +492,13 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List publishers by filter, with totals */
+        /** List publishers */
         get: operations["listPublishers"];
         put?: never;
-        /** Create a publisher */
+        /**
+         * Create a publisher
+         * @description The publisher also delivers the messages that the topic already stores, unless you set `from_now`.
+         */
         post: operations["createPublisher"];
         delete?: never;
         options?: never;
@@ -474,7 +519,7 @@ export interface paths {
             };
             cookie?: never;
         };
-        /** Show a publisher with its state and counts */
+        /** Show a publisher */
         get: operations["getPublisher"];
         put?: never;
         post?: never;
@@ -484,7 +529,7 @@ export interface paths {
         head?: never;
         /**
          * Change a publisher
-         * @description Applies at once, also to waiting messages. Topic and type cannot change.
+         * @description The change applies at once, also to waiting messages. The topic and the type cannot change.
          */
         patch: operations["changePublisher"];
         trace?: never;
@@ -504,7 +549,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Pause a publisher */
+        /**
+         * Pause a publisher
+         * @description Stops deliveries. Messages wait on disk until you resume the publisher.
+         */
         post: operations["pausePublisher"];
         delete?: never;
         options?: never;
@@ -527,7 +575,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Resume a publisher; if its circuit is open, send a probe at once */
+        /**
+         * Resume a publisher
+         * @description Ends a pause, and any backoff, throttling or `Retry-After`. If the circuit breaker is open, a probe is sent at once.
+         */
         post: operations["resumePublisher"];
         delete?: never;
         options?: never;
@@ -549,8 +600,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List why attempts failed in the last 24 hours
-         * @description Failed attempts, counted by class and status; most attempts first. They are counted by the hour, so `since` is 24 to 25 hours ago. At most 32 different ones are kept.
+         * List recent failures
+         * @description Counts the publisher's failed requests of the last 24 hours by class and status, most frequent first. They are counted by the hour, so `since` is 24 to 25 hours ago. At most 32 kinds of failures are kept.
          */
         get: operations["listPublisherErrors"];
         put?: never;
@@ -577,8 +628,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Send one test message now
-         * @description It has the header postoffice-test, and is sent even while the publisher is paused. Nothing is stored.
+         * Send a test message
+         * @description Sends one message to the target now, even while the publisher is paused, with the header `postoffice-test: true`. Nothing is stored.
          */
         post: operations["testPublisher"];
         delete?: never;
@@ -603,8 +654,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Name the options that a change would alter
-         * @description Takes the body of a PATCH and changes nothing. It also compares the values that are masked.
+         * Preview a change of a publisher
+         * @description Takes the body of a PATCH, and names the options that it would alter, including masked ones. Nothing is changed.
          */
         post: operations["comparePublisher"];
         delete?: never;
@@ -629,8 +680,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Replace the secret
-         * @description The old secret signs too for 24 hours.
+         * Rotate the signing secret
+         * @description Generates a new secret. For 24 hours requests are also signed with the old secret, so that the receiver has time to switch.
          */
         post: operations["rotateSecret"];
         delete?: never;
@@ -654,7 +705,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Send finished messages again, or discard others */
+        /**
+         * Start a replay
+         * @description Redelivers or discards the publisher's messages that match all given fields. A field that is absent or null matches every message. An empty field returns 400, because it is usually a script's unset variable.
+         */
         post: operations["startReplay"];
         delete?: never;
         options?: never;
@@ -698,7 +752,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Messages that it has queued are still sent: up to 1,000, and those that have failed and wait for another attempt.
+         * @description Messages that the replay has already queued are still sent: usually up to 1,000, plus those that have failed and wait for a retry.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -714,14 +768,17 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Who one is
-         * @description Answers with or without a token: without one, `name` and `role` are null.
+         * Show the session
+         * @description Tells who the caller is. Without a token, `name` and `role` are null.
          */
         get: operations["getSession"];
         put?: never;
-        /** Exchange a token for a cookie, as the web admin does */
+        /**
+         * Sign in
+         * @description Exchanges a token for a session cookie, as the web admin does.
+         */
         post: operations["signIn"];
-        /** Remove the cookie */
+        /** Sign out */
         delete: operations["signOut"];
         options?: never;
         head?: never;
@@ -735,7 +792,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Same as /livez, in the format of the original Postoffice */
+        /**
+         * Check liveness as JSON
+         * @description The same check as `/livez`, in the format of the original Postoffice.
+         */
         get: operations["getHealth"];
         put?: never;
         post?: never;
@@ -752,7 +812,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The process responds and its store works */
+        /**
+         * Check liveness
+         * @description Passes while the process responds and its store works.
+         */
         get: operations["getLive"];
         put?: never;
         post?: never;
@@ -769,7 +832,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** The node has caught up, and has seen a leader within 10 s */
+        /**
+         * Check readiness
+         * @description Passes when the node has caught up, and has seen a leader within 10 seconds.
+         */
         get: operations["getReady"];
         put?: never;
         post?: never;
@@ -786,7 +852,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** A message sent to this node would be accepted now */
+        /**
+         * Check readiness for publishing
+         * @description Passes if a message sent to this node would be accepted now.
+         */
         get: operations["getReadyForWrites"];
         put?: never;
         post?: never;
@@ -803,7 +872,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Metrics for Prometheus */
+        /** Get Prometheus metrics */
         get: operations["getMetrics"];
         put?: never;
         post?: never;
@@ -820,7 +889,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show the cluster's members as this node sees them */
+        /** Show the cluster */
         get: operations["getCluster"];
         put?: never;
         post?: never;
@@ -837,7 +906,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show whether the leader has applied its file of definitions */
+        /** Show the state of the definitions file */
         get: operations["getDefinitions"];
         put?: never;
         post?: never;
@@ -858,7 +927,7 @@ export interface paths {
         put?: never;
         /**
          * Add a member
-         * @description Invites a node that waits for a cluster (`serve --join`, an --initial-cluster that does not name it, or a removed member), and answers once it is a learner. It becomes a voter by itself.
+         * @description Invites a node that is waiting for a cluster: it was started with `--join` or with an `--initial-cluster` that does not name it, or it was removed. The request returns once the node is a learner. The node becomes a voter when it has caught up.
          */
         post: operations["addMember"];
         delete?: never;
@@ -885,7 +954,7 @@ export interface paths {
         post?: never;
         /**
          * Remove a member
-         * @description Answers once the cluster goes on without it. A leader first transfers leadership.
+         * @description Returns once the cluster continues without the member. A leader first transfers leadership.
          */
         delete: operations["removeMember"];
         options?: never;
@@ -902,7 +971,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Transfer leadership to another member */
+        /** Transfer leadership */
         post: operations["transferLeadership"];
         delete?: never;
         options?: never;
@@ -918,8 +987,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Download a backup as one file
-         * @description The whole state of the node that is asked, as it is when the download begins. The file holds secrets and credentials. Only a complete download can be restored: `postoffice backup` and `postoffice check` verify that.
+         * Download a backup
+         * @description Streams this node's whole state, as of the start of the download. The file holds payloads, secrets and credentials unencrypted. Only a complete download can be restored, which `postoffice backup` and `postoffice check` verify. A backup that breaks off lacks its last chunk; over HTTP/1.0 and HTTP/2 it is reset.
          */
         get: operations["getBackup"];
         put?: never;
@@ -956,7 +1025,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example root */
+                /**
+                 * @description The token's name.
+                 * @example root
+                 */
                 name: string;
             };
             cookie?: never;
@@ -976,7 +1048,10 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @example root */
+                /**
+                 * @description The token's name.
+                 * @example root
+                 */
                 name: string;
             };
             cookie?: never;
@@ -984,8 +1059,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Give a token a new secret
-         * @description Name, role, topics and expiry stay. A token of a node's file gets 409.
+         * Rotate a token
+         * @description Gives the token a new secret. Its name, role, topics and expiry stay the same.
          */
         post: operations["rotateToken"];
         delete?: never;
@@ -1002,8 +1077,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List changes and their authors, newest first
-         * @description Entries of tokens are for role admin. A token that is limited to topics sees the entries of these topics and of what belongs to them.
+         * List audit entries
+         * @description Lists who changed what, newest first. Only the role `admin` sees entries about tokens. A topic-scoped token sees only the entries of its topics.
          */
         get: operations["listAudit"];
         put?: never;
@@ -1022,8 +1097,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Points for charts
-         * @description Counts of messages and deliveries, as this node has applied them: of the whole cluster, or of one publisher or topic. They are in its memory only: ten minutes by second, a day by minute; less of a single publisher when thousands are busy.
+         * Get statistics
+         * @description Returns a time series of messages and deliveries for the whole cluster, one publisher or one topic. The node keeps it in memory only: ten minutes by the second, and a day by the minute. A single publisher's series is shorter when thousands are busy.
          */
         get: operations["getStats"];
         put?: never;
@@ -1042,8 +1117,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List what keeps messages from getting in or out, the worst first
-         * @description The cluster is healthy while the list has neither errors nor warnings. It describes 20 troubles of each kind, and counts all. A token that is limited to topics gets those of its topics. With `consistency=local` it lacks what only the leader knows.
+         * List problems
+         * @description Lists what keeps messages from being accepted or delivered, worst first. The cluster is healthy while the list has neither errors nor warnings. Up to 20 problems of each kind are described, and all are counted. A topic-scoped token sees those of its topics. With `consistency=local` the list lacks what only the leader knows.
          */
         get: operations["listTroubles"];
         put?: never;
@@ -1062,8 +1137,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List what has happened in the last 30 days, newest first
-         * @description Topics and publishers that were created, changed, paused, resumed or deleted, circuits that opened or closed, and leaders. It begins when a node first runs a version that knows it. At most 50,000 entries about circuits are kept, and 50,000 others.
+         * Read the history
+         * @description Lists the last 30 days, newest first: topics and publishers that were created, changed, paused, resumed or deleted, circuit breakers that opened or closed, and elections. Nothing is known from before the node first ran a version with a history. At most 50,000 entries about circuit breakers are kept, and 50,000 others.
          */
         get: operations["listHistory"];
         put?: never;
@@ -1082,8 +1157,8 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Follow changes as they happen
-         * @description A stream of server-sent events that ends with the client or the node. Each has the time `at`. After `open`, which has `node` and `version`, it has the events `topic`, `publisher`, `circuit`, `dead`, `messages`, `leader` and, once a second, `stats`. `reset` instead of `open` means that events are missing: read the state again.
+         * Stream events
+         * @description Streams server-sent events until the client disconnects or the node stops. Each event has its time in `at`. The first is `open`, with `node` and `version`. Then follow `topic`, `publisher`, `circuit`, `dead`, `messages`, `leader` and, once a second, `stats`. `reset` instead of `open` means that events were missed, so reload your state.
          */
         get: operations["getEvents"];
         put?: never;
@@ -1101,7 +1176,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** This description */
+        /** Get the OpenAPI description */
         get: operations["getOpenApi"];
         put?: never;
         post?: never;
@@ -1138,9 +1213,11 @@ export interface components {
     schemas: {
         /** @description An error (RFC 9457). */
         Problem: {
-            /** @description The code, as a URN. */
+            /** @description The `code`, as a URN. */
             type: string;
+            /** @description The HTTP status in words. */
             title: string;
+            /** @description The HTTP status. */
             status: number;
             /** @description The cause, as a sentence. */
             detail: string;
@@ -1156,7 +1233,7 @@ export interface components {
             code: string;
             /** @description With 507: the topic that is full. */
             topic?: string;
-            /** @description With 507: its max_backlog_bytes. */
+            /** @description With 507: that topic's `max_backlog_bytes`. */
             limit_bytes?: number;
             /** @description Also in the header x-request-id and in the log. */
             request_id: string;
@@ -1171,7 +1248,7 @@ export interface components {
             };
             warnings?: components["schemas"]["Warnings"];
         };
-        /** @description Fields that the request has and the API does not know; they were ignored. Also values that are probably a mistake. Absent if there are none. */
+        /** @description Unknown fields that were ignored, and values that are probably a mistake. Absent if there are none. */
         Warnings: {
             /**
              * @description The field, as a JSON pointer.
@@ -1185,112 +1262,115 @@ export interface components {
             pointer: string | null;
             /** @description Name of a query parameter. */
             parameter?: string;
+            /** @description Name of a header. */
             header?: string;
+            /** @description What is wrong with the value. */
             detail: string;
             /** @description Only `not_found`: what the field names does not exist. */
             code?: string;
         };
         /** @example orders */
         TopicName: string;
-        /** @description Unknown fields are ignored. */
+        /** @description Unknown fields are ignored, and listed in `warnings`. */
         TopicCreate: {
+            /** @description 1 to 255 characters of `A-Z a-z 0-9 . _ ~ -`. */
             name: components["schemas"]["TopicName"];
-            /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
+            /** @description For origin polling: the URL at which your application lists the messages that it could not publish. Required with `recovery_enabled`. Default: none. */
             origin_host?: string | null;
-            /** @description Whether to fetch messages that wait at the origin host. Default: false. */
+            /** @description Whether to poll `origin_host`. Default: false. */
             recovery_enabled?: boolean | null;
-            /** @description How long settled messages are kept. Default: the node's --retention. */
+            /** @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`. */
             retention_seconds?: number | null;
-            /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
+            /** @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`. */
             max_backlog_bytes?: number | null;
-            /** @description Further publishers get 409 too_many_publishers. Default: 20 for the role subscribe, else no limit. Needs feature level 5. */
+            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
             max_publishers?: number | null;
             /**
-             * @description What is removed above 90 % of max_backlog_bytes, down to 80 %: the oldest settled messages (the default), the oldest messages even if they are undelivered, or nothing.
+             * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
              * @enum {unknown}
              */
             when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /**
-             * @description Opens POST /in/{topic} to this kind of sender. Default: no inbox.
+             * @description Accepts webhooks from this kind of sender at `POST /in/{topic}`. Default: no inbox.
              * @enum {unknown}
              */
             inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
-            /** @description The secret with which the sender signs; required except for `token`. It is never shown, and `***` keeps it. A replaced one is accepted for 24 more hours. */
+            /** @description The secret with which the sender signs; required except for `token`. It is never shown, and the value `***` keeps it. A replaced secret is accepted for 24 more hours. */
             inbox_secret?: string | null;
-            /** @description Headers that become attributes, besides the sender's own. A final * stands for any rest. */
+            /** @description Further request headers to store as attributes. A final `*` is a wildcard, as in `ce-*`. */
             inbox_headers?: string[] | null;
-            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the id by which webhooks are deduplicated. Default: none. */
             inbox_id?: string | null;
-            /** @description With inbox_id: the header or JSON pointer where senders name themselves. An id counts only among requests with the same value. Default: that of CloudEvents or Pub/Sub. */
+            /** @description With `inbox_id`: the header or JSON pointer that identifies the sender, so that two senders may use the same ids. Default: that of CloudEvents or Pub/Sub. */
             inbox_scope?: string | null;
             /** @description For `hmac`, where it is required: the header with the signature. For `token`: a header that may have the token. */
             inbox_auth_header?: string | null;
             /**
-             * @description For `hmac`. Default: sha256.
+             * @description For `hmac`: the hash function. Default: sha256.
              * @enum {unknown}
              */
             inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
             /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
             inbox_hmac_prefix?: string | null;
             /**
-             * @description For `hmac`. Default: hex.
+             * @description For `hmac`: the encoding of the signature. Default: hex.
              * @enum {unknown}
              */
             inbox_hmac_encoding?: "hex" | "base64" | null;
-            /** @description The query parameter, header or JSON pointer whose value is sent back as plain text, for senders that check the URL. Default: none. */
+            /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
             inbox_challenge?: string | null;
-            /** @description JSON pointers into payloads; searches by these fields are fast. */
+            /** @description JSON pointers into the payload, such as `/customer/id`, that are indexed for fast searches. */
             indexed_fields?: string[] | null;
         };
         /** @description Absent fields are not changed; a blank one is set to its default. */
         TopicChange: {
-            /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
+            /** @description For origin polling: the URL at which your application lists the messages that it could not publish. Required with `recovery_enabled`. Default: none. */
             origin_host?: string | null;
-            /** @description Whether to fetch messages that wait at the origin host. Default: false. */
+            /** @description Whether to poll `origin_host`. Default: false. */
             recovery_enabled?: boolean | null;
-            /** @description How long settled messages are kept. Default: the node's --retention. */
+            /** @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`. */
             retention_seconds?: number | null;
-            /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
+            /** @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`. */
             max_backlog_bytes?: number | null;
-            /** @description Further publishers get 409 too_many_publishers. Default: 20 for the role subscribe, else no limit. Needs feature level 5. */
+            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
             max_publishers?: number | null;
             /**
-             * @description What is removed above 90 % of max_backlog_bytes, down to 80 %: the oldest settled messages (the default), the oldest messages even if they are undelivered, or nothing.
+             * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
              * @enum {unknown}
              */
             when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /**
-             * @description Opens POST /in/{topic} to this kind of sender. Default: no inbox.
+             * @description Accepts webhooks from this kind of sender at `POST /in/{topic}`. Default: no inbox.
              * @enum {unknown}
              */
             inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
-            /** @description The secret with which the sender signs; required except for `token`. It is never shown, and `***` keeps it. A replaced one is accepted for 24 more hours. */
+            /** @description The secret with which the sender signs; required except for `token`. It is never shown, and the value `***` keeps it. A replaced secret is accepted for 24 more hours. */
             inbox_secret?: string | null;
-            /** @description Headers that become attributes, besides the sender's own. A final * stands for any rest. */
+            /** @description Further request headers to store as attributes. A final `*` is a wildcard, as in `ce-*`. */
             inbox_headers?: string[] | null;
-            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, by which a repetition is known. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the id by which webhooks are deduplicated. Default: none. */
             inbox_id?: string | null;
-            /** @description With inbox_id: the header or JSON pointer where senders name themselves. An id counts only among requests with the same value. Default: that of CloudEvents or Pub/Sub. */
+            /** @description With `inbox_id`: the header or JSON pointer that identifies the sender, so that two senders may use the same ids. Default: that of CloudEvents or Pub/Sub. */
             inbox_scope?: string | null;
             /** @description For `hmac`, where it is required: the header with the signature. For `token`: a header that may have the token. */
             inbox_auth_header?: string | null;
             /**
-             * @description For `hmac`. Default: sha256.
+             * @description For `hmac`: the hash function. Default: sha256.
              * @enum {unknown}
              */
             inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
             /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
             inbox_hmac_prefix?: string | null;
             /**
-             * @description For `hmac`. Default: hex.
+             * @description For `hmac`: the encoding of the signature. Default: hex.
              * @enum {unknown}
              */
             inbox_hmac_encoding?: "hex" | "base64" | null;
-            /** @description The query parameter, header or JSON pointer whose value is sent back as plain text, for senders that check the URL. Default: none. */
+            /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
             inbox_challenge?: string | null;
-            /** @description Refuses an inbox_secret that the topic has had before. Definitions set it. */
+            /** @description true: return 400 for an `inbox_secret` that the topic has had before. Definitions files use this so that they cannot undo a rotation. */
             refuse_replaced_secret?: boolean | null;
-            /** @description JSON pointers into payloads; searches by these fields are fast. */
+            /** @description JSON pointers into the payload, such as `/customer/id`, that are indexed for fast searches. */
             indexed_fields?: string[] | null;
         };
         Topic: {
@@ -1321,7 +1401,7 @@ export interface components {
             /** @enum {unknown} */
             inbox_hmac_encoding: "hex" | "base64";
             inbox_challenge: string | null;
-            /** @description What its inbox has answered on all nodes, since the leader's process has started. Null without an inbox, and in a local read. */
+            /** @description Counts of the inbox's requests on all nodes since the leader's process started. null without an inbox, and in a local read. */
             inbox_requests?: {
                 stored: number;
                 repeated: number;
@@ -1337,13 +1417,14 @@ export interface components {
             scheduled: number;
             /** @description Size of its messages in the store. */
             bytes: number;
+            /** @description Number of publishers. */
             publishers: number;
-            /** @description Over the last seconds; null with consistency=local. */
+            /** @description The publishing rate over the last seconds; null with consistency=local. */
             published_per_second: number | null;
-            /** @description How messages are fetched from the origin host (docs/recovery.md); null: they are not, or with consistency=local. */
+            /** @description The state of origin polling; null if it is off, and with consistency=local. */
             recovery: null | {
                 /**
-                 * @description backing_off: the host did not answer as it should, and is asked less often.
+                 * @description `backing_off`: the origin host has failed, and is polled less often.
                  * @enum {unknown}
                  */
                 state: "ok" | "backing_off";
@@ -1353,7 +1434,7 @@ export interface components {
                 next_poll_at: string | null;
                 /** @description Entries that stayed at the host. */
                 waiting: number;
-                /** @description Messages fetched from the host since its leader leads. */
+                /** @description Messages fetched since the current leader was elected. */
                 recovered: number;
             };
         };
@@ -1366,13 +1447,13 @@ export interface components {
             node: number;
             status: number;
             reason: string;
-            /** @description Of the last one; 0 if it was not read. */
+            /** @description The size of the last request's body; 0 if it was not read. */
             body_bytes: number;
             /** @description The names of its headers. */
             headers: string[];
         };
         /**
-         * @description Selects messages: all clauses must match. A value may be `{"prefix": TEXT}`. `{"not": VALUE or list}` matches when those do not, also if the value is missing. Both need feature level 5. `*` is a plain character.
+         * @description Selects messages: all clauses must match. A value may be `{"prefix": STRING}`. `{"not": VALUE or array}` matches any other value, and a missing one. Both need feature level 5. `*` is not a wildcard.
          * @example {
          *       "attributes": {
          *         "kind": [
@@ -1386,20 +1467,21 @@ export interface components {
          *     }
          */
         Filter: {
-            /** @description The wanted value by attribute name, or a list of which one must match. */
+            /** @description For each attribute name, the required value, or an array of alternatives. */
             attributes?: {
                 [key: string]: string | Record<string, never> | (string | Record<string, never>)[];
             };
-            /** @description The wanted value by JSON pointer, or a list of which one must match. */
+            /** @description For each JSON pointer into the payload, the required value, or an array of alternatives. */
             payload?: {
                 [key: string]: unknown;
             };
         };
-        /** @description Unknown fields are ignored. A blank option means its default. */
+        /** @description Unknown fields are ignored, and listed in `warnings`. A blank option means its default. */
         PublisherCreate: {
+            /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /**
-             * @description http: HTTP POST to a URL. pubsub: Google Cloud Pub/Sub; needs feature level 3. postoffice: a link to a topic of another Postoffice; needs feature level 5. Default: http.
+             * @description `http` delivers to a URL or a pull target. `pubsub` delivers to Google Cloud Pub/Sub (feature level 3). `postoffice` is a link to another Postoffice (feature level 5). Default: http.
              * @enum {unknown}
              */
             type?: "http" | "pubsub" | "postoffice" | "" | null;
@@ -1407,204 +1489,208 @@ export interface components {
             active?: boolean | null;
             /** @description A unique name. One that is taken or invalid is left out, with a warning. */
             name?: string | null;
-            /** @description Deliver the messages since this publisher of the topic was deleted. If the topic remembers no such deletion, deliver only new ones. */
+            /** @description The id of a deleted publisher of this topic: deliver the messages published since its deletion. If the topic does not remember that deletion, deliver only new messages. */
             after_publisher?: number | null;
-            /** @description true: deliver only new messages; false: also those that the topic has. Default: false. */
+            /** @description true: deliver only new messages. false: also deliver all that the topic still stores. Default: false. */
             from_now?: boolean | null;
-            /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
+            /** @description Where messages go: an http or https URL, `pull://NAME/PATH`, a Pub/Sub topic, or the URL of another Postoffice's topic. White space around a URL is removed, `http://` is added to a plain `host:port/path`, and invalid characters are percent-encoded. Different spellings of a URL count as one target. Credentials in the URL become `basic_auth`. A literal IP address that SSRF protection forbids is refused. */
             target: string;
-            /** @description Timeout of one attempt. Default: 30. */
+            /** @description How long the target may take to respond, and how long an upload may stall. Default: 30. */
             seconds_timeout?: number | null;
-            /** @description Wait after the first failure; it doubles with each further one. Default: 30. */
+            /** @description The delay before the first retry. It doubles after each failure (exponential backoff, with 10 % jitter). Default: 30. For a link it is 1. */
             seconds_retry?: number | null;
-            /** @description Longest wait between attempts. Default: 3600. */
+            /** @description The longest delay between retries. Default: 3600. For a link it is 30. */
             retry_max_seconds?: number | null;
-            /** @description Messages per request, for Pub/Sub. Default: 100. */
+            /** @description Messages per request, for Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
             /** @description Maximum number of concurrent requests. Default: 16. */
             max_in_flight?: number | null;
-            /** @description Attempts after which the message is dead. Default: 100. */
+            /** @description The number of failures after which a message becomes a dead letter. Failures do not count while the target is unreachable or the circuit breaker is open, so set `expire_after_seconds` to give up on an abandoned endpoint. Default: 100. */
             max_attempts?: number | null;
             /**
-             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide. Default: at_least_once.
+             * @description What happens when the outcome of a request is unknown, for example after a timeout, a 502 or 504, a broken connection or a crash. `at_least_once` redelivers the message, flagged as a possible duplicate. `at_most_once` makes it `ambiguous` until a person retries or discards it. Default: at_least_once.
              * @enum {unknown}
              */
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
-            /** @description Free text. */
+            /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description Age at which an undelivered message is dead. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | null;
-            /** @description Maximum number of requests per minute, evenly spread. Default: none. */
+            /** @description Maximum number of requests per minute, evenly spread. If both rate limits are set, the lower one applies. Default: none. */
             rate_limit_per_minute?: number | null;
-            /** @description Statuses that mean delivered, besides 2xx. Default: none. */
+            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. Default: none. */
             success_statuses?: number[] | null;
-            /** @description Statuses that make a dead letter at once. Default: none. */
+            /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description confined: --target-allow does not apply to its URLs. unsigned: nothing is signed for it with an inbox's secret. yes: both. Changes by the role subscribe set it, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
              * @enum {unknown}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
-             * @description Default: none.
+             * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
              * @enum {unknown}
              */
             ordering?: "none" | "key" | "strict" | "" | null;
             /**
-             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying. Default: dead_letter.
+             * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
              * @enum {unknown}
              */
             on_poison?: "dead_letter" | "block" | "" | null;
             /**
-             * @description Only for the type http. Default: POST.
+             * @description The HTTP method of deliveries; only for the type `http`. Default: POST.
              * @enum {unknown}
              */
             method?: "POST" | "PUT" | "PATCH" | "" | null;
             /**
-             * @description Default: payload.
+             * @description The body of a delivery. `payload` is the published bytes, without the attributes. `payload_with_attributes` adds them to an object payload. `cloudevents` and `envelope` wrap the payload with its metadata. `original` is the body and headers that an inbox received. Default: payload.
              * @enum {unknown}
              */
             body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original" | "" | null;
-            /** @description Selects messages. Default: all. */
+            /** @description Delivers only the messages that match. Default: all. */
             filter?: components["schemas"]["Filter"] | null;
-            /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. */
+            /** @description Headers for every request. Those that Postoffice sets or that control the transfer are refused, except `User-Agent` and `Content-Type`. The values are never shown. */
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description Key of the signatures (Standard Webhooks): whsec_ and the base64 of 24 to 64 bytes. Changing it is a rotation. */
+            /** @description The key that signs requests (Standard Webhooks): `whsec_` and the base64 of 24 to 64 bytes. Only the response that sets it shows it. After a change, the old secret also signs for 24 hours. Default: requests are not signed. */
             secret?: string | null;
-            /** @description user:password */
+            /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;
-            /** @description Cannot be combined with basic_auth. */
+            /** @description A bearer token for the target. It is never shown, and cannot be combined with `basic_auth`. */
             bearer_token?: string | null;
-            /** @description By which Postoffice proves itself to an https target (mutual TLS): the own certificate and its chain, in PEM. null removes the key, too. */
+            /** @description For mutual TLS (mTLS) with an https target: the client certificate and its chain, in PEM. Responses show only its `subject`, `expires_at` and `fingerprint`. null removes the key too. */
             client_certificate?: string | null;
-            /** @description The private key of client_certificate, in PEM, without a passphrase. */
+            /** @description The private key of `client_certificate`, in PEM, without a passphrase. It is never shown. */
             client_key?: string | null;
-            /** @description The body of each request: the text of a JSON document whose strings may hold {{POINTER}}, a JSON Pointer into the envelope of the message. */
+            /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
             /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
             ca_certificate?: string | null;
             /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
             google_audience?: string | null;
-            /** @description Where a token for the target is fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with basic_auth, bearer_token or a header authorization. null removes the other options of OAuth, too. */
+            /** @description The OAuth 2.0 endpoint from which tokens for the target are fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with `basic_auth`, `bearer_token` or an `Authorization` header. null removes all OAuth options. */
             oauth_token_url?: string | null;
+            /** @description The client id for `oauth_token_url`. */
             oauth_client_id?: string | null;
+            /** @description The client secret for `oauth_token_url`. It is never shown. */
             oauth_client_secret?: string | null;
             /** @description The scope to ask for; several are separated by spaces. */
             oauth_scope?: string | null;
-            /** @description Sent as `audience`, which some token servers want. */
+            /** @description Sent to the token endpoint as `audience`, which some servers require. */
             oauth_audience?: string | null;
             /**
-             * @description How the token server gets id and secret: in the header authorization, or in the body. Default: client_secret_basic.
+             * @description Whether the client id and secret are sent in the `Authorization` header or in the body. Default: client_secret_basic.
              * @enum {unknown}
              */
             oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
         };
         /** @description Absent options are not changed; a blank one is set to its default. */
         PublisherChange: {
-            /** @description A unique name of A-Z a-z 0-9 . _ - that begins with a letter or digit, and is no number. */
+            /** @description A unique name of `A-Z a-z 0-9 . _ -` that begins with a letter or digit, and is not a number. A PATCH refuses a taken or invalid name; a POST leaves it out with a warning. */
             name?: string | null;
             /** @description false pauses, true resumes. */
             active?: boolean;
-            /** @description An http or https URL, pull://NAME/PATH, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
+            /** @description Where messages go: an http or https URL, `pull://NAME/PATH`, a Pub/Sub topic, or the URL of another Postoffice's topic. White space around a URL is removed, `http://` is added to a plain `host:port/path`, and invalid characters are percent-encoded. Different spellings of a URL count as one target. Credentials in the URL become `basic_auth`. A literal IP address that SSRF protection forbids is refused. */
             target?: string;
-            /** @description Timeout of one attempt. Default: 30. */
+            /** @description How long the target may take to respond, and how long an upload may stall. Default: 30. */
             seconds_timeout?: number | null;
-            /** @description Wait after the first failure; it doubles with each further one. Default: 30. */
+            /** @description The delay before the first retry. It doubles after each failure (exponential backoff, with 10 % jitter). Default: 30. For a link it is 1. */
             seconds_retry?: number | null;
-            /** @description Longest wait between attempts. Default: 3600. */
+            /** @description The longest delay between retries. Default: 3600. For a link it is 30. */
             retry_max_seconds?: number | null;
-            /** @description Messages per request, for Pub/Sub. Default: 100. */
+            /** @description Messages per request, for Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
             /** @description Maximum number of concurrent requests. Default: 16. */
             max_in_flight?: number | null;
-            /** @description Attempts after which the message is dead. Default: 100. */
+            /** @description The number of failures after which a message becomes a dead letter. Failures do not count while the target is unreachable or the circuit breaker is open, so set `expire_after_seconds` to give up on an abandoned endpoint. Default: 100. */
             max_attempts?: number | null;
             /**
-             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide. Default: at_least_once.
+             * @description What happens when the outcome of a request is unknown, for example after a timeout, a 502 or 504, a broken connection or a crash. `at_least_once` redelivers the message, flagged as a possible duplicate. `at_most_once` makes it `ambiguous` until a person retries or discards it. Default: at_least_once.
              * @enum {unknown}
              */
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
-            /** @description Free text. */
+            /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description Age at which an undelivered message is dead. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | null;
-            /** @description Maximum number of requests per minute, evenly spread. Default: none. */
+            /** @description Maximum number of requests per minute, evenly spread. If both rate limits are set, the lower one applies. Default: none. */
             rate_limit_per_minute?: number | null;
-            /** @description Statuses that mean delivered, besides 2xx. Default: none. */
+            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. Default: none. */
             success_statuses?: number[] | null;
-            /** @description Statuses that make a dead letter at once. Default: none. */
+            /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description confined: --target-allow does not apply to its URLs. unsigned: nothing is signed for it with an inbox's secret. yes: both. Changes by the role subscribe set it, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
              * @enum {unknown}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
-             * @description Default: none.
+             * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
              * @enum {unknown}
              */
             ordering?: "none" | "key" | "strict" | "" | null;
             /**
-             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying. Default: dead_letter.
+             * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
              * @enum {unknown}
              */
             on_poison?: "dead_letter" | "block" | "" | null;
             /**
-             * @description Only for the type http. Default: POST.
+             * @description The HTTP method of deliveries; only for the type `http`. Default: POST.
              * @enum {unknown}
              */
             method?: "POST" | "PUT" | "PATCH" | "" | null;
             /**
-             * @description Default: payload.
+             * @description The body of a delivery. `payload` is the published bytes, without the attributes. `payload_with_attributes` adds them to an object payload. `cloudevents` and `envelope` wrap the payload with its metadata. `original` is the body and headers that an inbox received. Default: payload.
              * @enum {unknown}
              */
             body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original" | "" | null;
-            /** @description Selects messages. Default: all. */
+            /** @description Delivers only the messages that match. Default: all. */
             filter?: components["schemas"]["Filter"] | null;
-            /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. The value `***` keeps the stored one. Values must be given again when the target gets another scheme, host or port. */
+            /** @description Headers for every request. Those that Postoffice sets or that control the transfer are refused, except `User-Agent` and `Content-Type`. The values are never shown; in a PATCH, `***` keeps a stored value. Give the values again when you change the target's scheme, host or port. */
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description Key of the signatures (Standard Webhooks): whsec_ and the base64 of 24 to 64 bytes. Changing it is a rotation. */
+            /** @description The key that signs requests (Standard Webhooks): `whsec_` and the base64 of 24 to 64 bytes. Only the response that sets it shows it. After a change, the old secret also signs for 24 hours. Default: requests are not signed. */
             secret?: string | null;
-            /** @description user:password */
+            /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;
-            /** @description Cannot be combined with basic_auth. */
+            /** @description A bearer token for the target. It is never shown, and cannot be combined with `basic_auth`. */
             bearer_token?: string | null;
-            /** @description By which Postoffice proves itself to an https target (mutual TLS): the own certificate and its chain, in PEM. null removes the key, too. */
+            /** @description For mutual TLS (mTLS) with an https target: the client certificate and its chain, in PEM. Responses show only its `subject`, `expires_at` and `fingerprint`. null removes the key too. */
             client_certificate?: string | null;
-            /** @description The private key of client_certificate, in PEM, without a passphrase. */
+            /** @description The private key of `client_certificate`, in PEM, without a passphrase. It is never shown. */
             client_key?: string | null;
-            /** @description The body of each request: the text of a JSON document whose strings may hold {{POINTER}}, a JSON Pointer into the envelope of the message. */
+            /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
             /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
             ca_certificate?: string | null;
             /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
             google_audience?: string | null;
-            /** @description Where a token for the target is fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with basic_auth, bearer_token or a header authorization. null removes the other options of OAuth, too. */
+            /** @description The OAuth 2.0 endpoint from which tokens for the target are fetched with client credentials (RFC 6749, section 4.4). Cannot be combined with `basic_auth`, `bearer_token` or an `Authorization` header. null removes all OAuth options. */
             oauth_token_url?: string | null;
+            /** @description The client id for `oauth_token_url`. */
             oauth_client_id?: string | null;
+            /** @description The client secret for `oauth_token_url`. It is never shown. */
             oauth_client_secret?: string | null;
             /** @description The scope to ask for; several are separated by spaces. */
             oauth_scope?: string | null;
-            /** @description Sent as `audience`, which some token servers want. */
+            /** @description Sent to the token endpoint as `audience`, which some servers require. */
             oauth_audience?: string | null;
             /**
-             * @description How the token server gets id and secret: in the header authorization, or in the body. Default: client_secret_basic.
+             * @description Whether the client id and secret are sent in the `Authorization` header or in the body. Default: client_secret_basic.
              * @enum {unknown}
              */
             oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
@@ -1619,10 +1705,10 @@ export interface components {
         DeliveryError: {
             /** Format: date-time */
             at: string | null;
-            /** @description null: there was no answer. */
+            /** @description The target's HTTP status; null if there was no response. */
             status: number | null;
             class: components["schemas"]["Class"];
-            /** @description The beginning of the answer, or the error. */
+            /** @description The start of the response body, or the error. */
             text: string | null;
         };
         /** @enum {string} */
@@ -1642,13 +1728,14 @@ export interface components {
             node: number | null;
             /** @description The name of a token, or `anonymous`; null: the system itself, for example after the target said that it is gone (410). */
             who: string | null;
-            /** @description The target of a new publisher, the names of the fields that were changed, the reason of a pause, the failure that opened a circuit. */
+            /** @description The target of a new publisher, the names of the changed fields, the reason for a pause, or the failure that opened a circuit breaker. */
             detail: string | null;
         };
         FailureCount: {
             class: components["schemas"]["Class"];
-            /** @description null: there was no answer. */
+            /** @description The target's HTTP status; null if there was no response. */
             status: number | null;
+            /** @description The number of failed requests. */
             attempts: number;
             /** @description Deliveries that became dead letters by such an attempt. */
             dead: number;
@@ -1656,7 +1743,7 @@ export interface components {
             first_at: string;
             /** Format: date-time */
             last_at: string;
-            /** @description The beginning of the last answer, or the last error. */
+            /** @description The start of the last response body, or the last error. */
             text: string | null;
         };
         Publisher: {
@@ -1696,7 +1783,7 @@ export interface components {
             headers: {
                 [key: string]: string;
             };
-            /** @description `***`, except in the answer to the request that has set it. */
+            /** @description `***`, except in the response to the request that set it. */
             secret: string | null;
             /** @description `***` if it is set. */
             basic_auth: string | null;
@@ -1726,16 +1813,20 @@ export interface components {
             /** @description false: paused. */
             active: boolean;
             /**
-             * @description throttled: delayed by Retry-After or by its rate limit.
+             * @description `throttled`: slowed down by the target or by a rate limit. `circuit_open`: the circuit breaker is open, and only probes are sent.
              * @enum {unknown}
              */
             state: "active" | "paused" | "throttled" | "circuit_open";
+            /** @description Why the publisher is in this state, such as the reason for a pause. */
             state_reason: string | null;
             /** Format: date-time */
             state_since: string | null;
             /** @description The name of a token, or `anonymous`; null: not paused, or paused by the target's 410. */
             paused_by: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the next attempt is due, if one is planned.
+             */
             next_attempt_at: string | null;
             /** Format: date-time */
             created_at: string;
@@ -1743,53 +1834,64 @@ export interface components {
             updated_at: string | null;
             /** @description Waiting messages: neither delivered nor filtered, dead, discarded, ambiguous or scheduled. */
             backlog: number;
+            /** @description Messages of the backlog that wait for a retry. */
             retrying: number;
-            /** @description Messages that wait behind a blocked key. */
+            /** @description Messages that wait behind a failed message with the same ordering key. */
             parked: number;
+            /** @description Messages that are not due yet. */
             scheduled: number;
+            /** @description Dead letters. */
             dead: number;
+            /** @description Messages whose outcome is unknown, and that wait for a decision. */
             ambiguous: number;
+            /** @description Discarded messages. */
             discarded: number;
+            /** @description Delivered messages. */
             delivered: number;
+            /** @description Messages that the filter has excluded. */
             filtered: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description Since when the oldest message of the backlog has waited.
+             */
             oldest_undelivered_at: string | null;
             /** Format: date-time */
             last_delivered_at: string | null;
+            /** @description The most recent failure; null if there is none. */
             last_error: components["schemas"]["DeliveryError"] | null;
-            /** @description null with consistency=local. */
+            /** @description Requests in progress; null with consistency=local. */
             in_flight: number | null;
-            /** @description Delivered, over the last seconds; null with consistency=local. */
+            /** @description The delivery rate over the last seconds; null with consistency=local. */
             rate_per_second: number | null;
-            /** @description What comes in for it, over the last seconds; null with consistency=local. */
+            /** @description The rate of new messages over the last seconds; null with consistency=local. */
             published_per_second: number | null;
             /** @description Mean duration of its requests in the last one or two minutes; null without any, and with consistency=local. */
             latency_ms: number | null;
-            /** @description null: nothing is the matter. */
+            /** @description What holds the publisher up; null if it is healthy. */
             diagnosis: components["schemas"]["Diagnosis"] | null;
             /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
             host?: string;
             name?: string | null;
-            /** @description Only in the answer to a test: what body_template has made of it. */
+            /** @description Only in the response to a test: the body that `body_template` produced. */
             test_body?: string | null;
-            /** @description Only in the answer to a test. */
+            /** @description Only in the response to a test: its result. */
             test?: components["schemas"]["Attempt"];
         };
         Attempt: {
-            /** @description From 1; a test has none. */
+            /** @description The number of earlier failures that have counted toward `max_attempts`, plus one, so several requests can have the same number. A test has none. */
             number: number;
             /** Format: date-time */
             started_at: string | null;
             duration_ms: number;
-            /** @description null: there was no answer. */
+            /** @description The target's HTTP status; null if there was no response. */
             status: number | null;
-            /** @description null: it was delivered. */
+            /** @description The kind of failure; null for a success. */
             class: components["schemas"]["Class"] | null;
             /** @description An earlier attempt may have arrived. */
             maybe_duplicate: boolean;
             /** @description The publisher's target at that time. null: it has had more than 8 others since. */
             target?: string | null;
-            /** @description Up to 4 KiB of the last failure's answer, 256 bytes of earlier ones. A test also has that of a success. */
+            /** @description The response body: up to 4 KiB for the last failure, and 256 bytes for earlier ones. A test also has the body of a success. */
             response: string | null;
             /** @description Of a failure: `location`, `allow`, `www-authenticate`, `retry-after` and request ids, up to 512 bytes. Of a test: all, up to 4 KiB. Secrets, cookies and the query of `location` are `***`. */
             response_headers?: {
@@ -1803,47 +1905,54 @@ export interface components {
         /** @enum {unknown} */
         DeliveryState: "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
         Delivery: {
+            /** @description The publisher's id. */
             publisher: number;
-            /** @description Where it goes; once it is finished, where its last attempt went. Empty: that is forgotten. */
+            /** @description The target of the next attempt or, once the delivery is finished, of the last one. Empty if that is no longer known. */
             target: string;
-            /** @description Where it would go now. Absent if that is `target`. */
+            /** @description The publisher's current target. Absent if it equals `target`. */
             publisher_target?: string;
             /** @enum {unknown} */
             type: "http" | "pubsub" | "postoffice";
             state: components["schemas"]["DeliveryState"];
+            /** @description The attempts that have counted toward `max_attempts`. During an outage there can be many more requests. */
             attempts: number;
             /**
              * Format: date-time
              * @description When it finished.
              */
             processed_at: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the next attempt is due, if one is planned.
+             */
             next_attempt_at: string | null;
+            /** @description An earlier attempt may have arrived. */
             maybe_duplicate: boolean;
-            /** @description Id of the replay that it belongs to. */
+            /** @description The id of the replay that sends the message. */
             replay: number | null;
+            /** @description The most recent failure; null if there is none. */
             last_error: components["schemas"]["DeliveryError"] | null;
             /** @description The first and the last nine attempts; not in lists. */
             history?: components["schemas"]["Attempt"][];
-            /** @description The answer of /explain, for the first twenty deliveries; not in lists. */
+            /** @description Why the message waits, for its first twenty deliveries; not in lists. */
             explanation?: components["schemas"]["Explanation"] | null;
         };
         Link: {
             topic: components["schemas"]["TopicName"];
-            /** @description The name of the token that it has shown last. */
+            /** @description The name of the token that the site used last. */
             site: string;
             /**
-             * @description silent: it, or its whole site, has missed its reports. earlier: the site has made another link in its place.
+             * @description `silent`: the link, or its whole site, has missed its heartbeats. `earlier`: the site has replaced it with another link.
              * @enum {unknown}
              */
             state: "active" | "silent" | "earlier";
-            /** @description Tells the site's clusters apart; a restore changes it. */
+            /** @description Identifies the cluster at the site. A restore there changes it. */
             installation: string;
             /** @description The id of its publisher at the site. */
             publisher: number;
-            /** @description Messages that it has brought. */
+            /** @description Messages received over the link. */
             stored: number;
-            /** @description Those of them that are marked as possible duplicates. */
+            /** @description How many of them are flagged as possible duplicates. */
             maybe_duplicates: number;
             /** Format: date-time */
             first_contact_at: string;
@@ -1856,9 +1965,9 @@ export interface components {
             loss_at: string | null;
         };
         LinkReceipt: {
-            /** @description Lines that are stored now. */
+            /** @description Messages that this request has stored. */
             stored: number;
-            /** @description Lines that were stored before, or have left this topic before. */
+            /** @description Messages that were stored before, or that came from this topic. */
             skipped: number;
             /** @description The highest position that the link has brought. */
             reached: number;
@@ -1868,10 +1977,11 @@ export interface components {
             centre?: number;
             /** @description After a restore: the first position that the site must replay. */
             lost_from?: number;
-            /** @description The last one. */
+            /** @description The last position to replay. */
             lost_upto?: number;
+            /** @description The messages that were not accepted. */
             refused: {
-                /** @description From 0. */
+                /** @description The message's index in the request, from 0. */
                 line: number;
                 error: string;
             }[];
@@ -1890,6 +2000,7 @@ export interface components {
         /** @description Unique across clusters; the webhook-id of deliveries. */
         PublicId: string;
         Message: {
+            /** @description The message's id within this cluster. */
             id: number;
             public_id: components["schemas"]["PublicId"];
             topic: components["schemas"]["TopicName"];
@@ -1907,16 +2018,22 @@ export interface components {
             payload_encoding: "json" | "text" | "base64" | null;
             /** @description The content type that an inbox has received. */
             content_type: string | null;
-            /** @description Where recovery found it; null: it was published here. */
+            /** @description Where origin polling found the message; null if it was published here. */
             origin: string | null;
             /** @description Bytes of the payload. */
             size: number;
             link?: components["schemas"]["Provenance"];
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the message was published.
+             */
             received_at: string;
             /** @description Ids of the members that certainly have it on disk, at least a majority of the voters. A lagging member may have it too. null with consistency=local on a follower. */
             replicated_to: number[] | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the message is due; null if it was not scheduled.
+             */
             schedule_at: string | null;
             /** @description It was scheduled, and was cancelled at schedule_at. */
             cancelled?: boolean;
@@ -1929,6 +2046,7 @@ export interface components {
             deliveries: components["schemas"]["Delivery"][];
         };
         MessageListed: {
+            /** @description The message's id within this cluster. */
             id: number;
             public_id: components["schemas"]["PublicId"];
             topic: components["schemas"]["TopicName"];
@@ -1942,9 +2060,15 @@ export interface components {
             /** @description Bytes of the payload. */
             size: number;
             link?: components["schemas"]["Provenance"];
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the message was published.
+             */
             received_at: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the message is due; null if it was not scheduled.
+             */
             schedule_at: string | null;
             /** @description It was scheduled, and was cancelled at schedule_at. */
             cancelled?: boolean;
@@ -1958,49 +2082,53 @@ export interface components {
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
-        /** @description Unknown fields are ignored. */
+        /** @description Unknown fields are ignored, and listed in `warnings`. */
         MessagePublish: {
+            /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
             payload: unknown;
-            /** @description Default: none. */
+            /** @description Up to 100 string values of up to 1,024 bytes, for filters and searches. The default `body_format` does not deliver them. */
             attributes?: {
                 [key: string]: string;
             } | null;
-            /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
+            /** @description The ordering key. Publishers with `ordering: key` deliver messages with the same key in order. It does not deduplicate: use `Idempotency-Key` for that. */
             key?: string | null;
-            /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
+            /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description Unknown fields are ignored. */
+        /** @description Unknown fields are ignored, and listed in `warnings`. */
         MessagePublishBulk: {
+            /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
-            /** @description One message per element; at most --max-bulk-messages (3,000). */
+            /** @description One message per element; at most `--max-bulk-messages` (3,000 by default). */
             payload: unknown[];
-            /** @description Default: none. */
+            /** @description Up to 100 string values of up to 1,024 bytes, for filters and searches. The default `body_format` does not deliver them. */
             attributes?: {
                 [key: string]: string;
             } | null;
-            /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
+            /** @description The ordering key. Publishers with `ordering: key` deliver messages with the same key in order. It does not deduplicate: use `Idempotency-Key` for that. */
             key?: string | null;
-            /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
+            /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description Unknown fields are ignored. */
+        /** @description Unknown fields are ignored, and listed in `warnings`. */
         MessageSchedule: {
+            /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
             payload: unknown;
-            /** @description Default: none. */
+            /** @description Up to 100 string values of up to 1,024 bytes, for filters and searches. The default `body_format` does not deliver them. */
             attributes?: {
                 [key: string]: string;
             } | null;
-            /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
+            /** @description The ordering key. Publishers with `ordering: key` deliver messages with the same key in order. It does not deduplicate: use `Idempotency-Key` for that. */
             key?: string | null;
-            /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
+            /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at: string;
         };
         Published: {
+            /** @description The message's id within this cluster. */
             id: number;
             public_id: components["schemas"]["PublicId"];
             warnings?: components["schemas"]["Warnings"];
@@ -2018,7 +2146,7 @@ export interface components {
         Trouble: {
             kind: components["schemas"]["TroubleKind"];
             severity: components["schemas"]["Severity"];
-            /** @description The next four in words: `topic orders`, `node 2`; without any, `cluster`. */
+            /** @description What the problem is about, in words: `topic orders`, `node 2` or `cluster`. */
             subject: string;
             topic: string | null;
             publisher: number | null;
@@ -2029,7 +2157,7 @@ export interface components {
              * @description For a publisher, the time of its oldest waiting message.
              */
             since: string | null;
-            /** @description Sentences that say what is the matter. */
+            /** @description A description of the problem. */
             text: string;
             /** @description A reason, or the text of the last failure. */
             detail: string | null;
@@ -2038,7 +2166,7 @@ export interface components {
             /** @description A command for that step. */
             command: string | null;
         };
-        /** @description The publishers of one host that have one kind of trouble, for one cause. From `publisher` on, it describes the one that has waited longest. */
+        /** @description The publishers of one host that have the same problem for the same cause. The fields from `publisher` on describe the one that has waited longest. */
         HostTrouble: {
             kind: components["schemas"]["TroubleKind"];
             severity: components["schemas"]["Severity"];
@@ -2046,7 +2174,7 @@ export interface components {
             /** @description A few words, such as `answers 500`. */
             cause: string;
             publishers: number;
-            /** @description They wait or, if that is the kind, are dead or ambiguous. */
+            /** @description The number of waiting, dead or ambiguous messages, depending on `kind`. */
             messages: number;
             publisher: number;
             topic: string;
@@ -2062,16 +2190,16 @@ export interface components {
             topic: string;
             /** @enum {unknown} */
             type: "http" | "pubsub" | "postoffice";
-            /** @description With its path masked; null: this entry stands for all that are forgotten. */
+            /** @description The former target, with its path masked. null: this entry stands for all publishers that are no longer remembered. */
             target: string | null;
             name: string | null;
             deleted: boolean;
         };
         TroubleList: {
             data: components["schemas"]["Trouble"][];
-            /** @description The troubles of all publishers, grouped: the 20 largest groups of each kind. */
+            /** @description The problems of publishers, grouped by host: the 20 largest groups of each kind. */
             hosts?: components["schemas"]["HostTrouble"][];
-            /** @description The publisher whose undelivered messages take the most room. */
+            /** @description The publisher whose undelivered messages take the most space. */
             store_holder?: number | null;
             /** @description The kinds that occur, in the same order. */
             counts: {
@@ -2082,11 +2210,11 @@ export interface components {
                 command: string;
             }[];
         };
-        /** @description What is the matter with a publisher, and what helps. */
+        /** @description What holds a publisher up, and what to do about it. */
         Diagnosis: {
             /** @enum {unknown} */
             cause: "paused" | "absent" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
-            /** @description One sentence. */
+            /** @description The same as a sentence. */
             text: string;
             /** @description The reason of a pause, or the text of the last failure. */
             detail: string | null;
@@ -2101,16 +2229,27 @@ export interface components {
             done_at: string | null;
         };
         Explanation: {
+            /** @description The message's id. */
             message: number;
+            /** @description The publisher's id. */
             publisher: number;
             state: components["schemas"]["DeliveryState"];
-            /** @enum {unknown} */
+            /**
+             * @description The first reason that applies.
+             * @enum {unknown}
+             */
             reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now";
-            /** @description One sentence. */
+            /** @description The same as a sentence. */
             text: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description Since when that reason has applied.
+             */
             since: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the next attempt is due, if one is planned.
+             */
             next_attempt_at: string | null;
             /** @description What holds up the publisher, while the message waits for it. */
             diagnosis: components["schemas"]["Diagnosis"] | null;
@@ -2134,27 +2273,29 @@ export interface components {
             };
         };
         Decision: {
-            /** @description Default: all publishers of the message. */
+            /** @description Only the delivery of this publisher. Default: all publishers of the message. */
             publisher?: number | null;
         };
         Poll: {
-            /** @description So many requests at most; 0 only brings results. Default: 10. */
+            /** @description The most requests to return; 0 only reports results. Default: 10. */
             max?: number;
             /** @description How long to wait for a request. Default: 25. */
             wait_seconds?: number;
+            /** @description The results of requests from earlier polls. */
             results?: components["schemas"]["PullResult"][];
             /** @description Names the process that polls. A token that has a link may have only one at a time. */
             fetcher?: string;
-            /** @description Needs fetcher. If it is given, a large answer adds at most five seconds to the time-out of its requests. true: an earlier answer is still arriving, so that time begins anew. */
+            /** @description For slow networks; needs `fetcher`. If this field is present, a large response adds at most five seconds to the timeout of its requests. true says that an earlier response is still downloading, and restarts that time. */
             reading?: boolean;
         };
         PullResult: {
+            /** @description The `receipt` of the pulled request. */
             receipt: string;
-            /** @description As a target would answer, from 200 on. 0: the service was not reached, which uses no attempt. */
+            /** @description The HTTP status that a target would return, from 200 on. 0 means that your service was not reached, which does not count toward `max_attempts`. */
             status: number;
-            /** @description Its start is kept with a failure, and shown by a test. */
+            /** @description Your service's response body. Its start is stored with a failure, and shown by a test. */
             body?: string;
-            /** @description Those of the answer, which are kept like a target's. */
+            /** @description Your service's response headers, which are stored like a target's. */
             headers?: {
                 [key: string]: string;
             };
@@ -2165,8 +2306,9 @@ export interface components {
         PulledRequest: {
             /** @description Names the request in its result. */
             receipt: string;
+            /** @description The publisher's id. */
             publisher: number;
-            /** @description The time for its result. */
+            /** @description How long you have to report the result. */
             seconds_timeout: number;
             /** @enum {unknown} */
             method: "POST" | "PUT" | "PATCH";
@@ -2178,71 +2320,79 @@ export interface components {
             body?: string;
             /** @description For a body that is not UTF-8. */
             body_base64?: string;
-            /** @description false under at_most_once. */
+            /** @description Whether the request may be sent to your service twice; false with `at_most_once`. */
             may_repeat?: boolean;
         };
         KeySelection: {
+            /** @description The ordering key. */
             key: string;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
         };
         MessageCount: {
+            /** @description The number of messages that were changed, or would be in a dry run. */
             messages: number;
-            /** @description false: there may be more. Repeat the request, unless it is a dry run. */
+            /** @description false: there may be more. Send the request again, unless it is a dry run. */
             complete: boolean;
         };
         ReplayStart: {
             /**
-             * @description send (default): finished messages are sent again. discard: messages that are not delivered are discarded without being sent.
+             * @description `send` redelivers finished messages. `discard` gives up undelivered messages. Default: send.
              * @enum {unknown}
              */
             action?: "send" | "discard" | "" | null;
-            /** @description A message's id or a time, inclusive. */
+            /** @description The first message, inclusive: its id, or a time. The time is when a message was published (or, if scheduled, became due), not when it failed. */
             from?: number | (string | null);
-            /** @description A message's id or a time, inclusive. */
+            /** @description The last message, inclusive, given like `from`. */
             to?: number | (string | null);
-            /** @description One state or a list of them. Default: all that the action takes. send: ambiguous, dead, discarded, delivered, filtered. discard: pending, retrying, ambiguous, dead. */
+            /** @description One state or an array of states. The default is all that the action accepts: ambiguous, dead, discarded, delivered and filtered for `send`; pending, retrying, ambiguous and dead for `discard`. */
             state?: components["schemas"]["DeliveryState"] | components["schemas"]["DeliveryState"][] | ("" | null);
-            /** @description The delivery's last error is of this class. */
+            /** @description Only deliveries whose last error is of this class. */
             class?: components["schemas"]["FailureClass"] | ("" | null);
-            /** @description The delivery's last error has this HTTP status. */
+            /** @description Only deliveries whose last error has this HTTP status. */
             status?: number | null;
-            /** @description The ordering key. */
+            /** @description Only messages with this ordering key. */
             key?: string | null;
-            /** @description The payload contains this text. */
+            /** @description Only messages whose payload contains this string (case-sensitive). */
             q?: string | null;
+            /** @description Only messages that match this filter. */
             filter?: components["schemas"]["Filter"] | null;
-            /** @description true: what the publisher's present filter excludes is left out although `state` names filtered, as it is in all other replays. It needs feature level 6. */
+            /** @description A replay whose `state` names `filtered` normally bypasses the publisher's filter. true applies the current filter anyway, which is what you want after widening it. Needs feature level 6. */
             apply_filter?: boolean | null;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
         };
         TokenCreate: {
+            /** @description A unique name. The audit log, idempotency keys, links and pull targets refer to it. */
             name: string;
-            /** @enum {unknown} */
+            /**
+             * @description What the token may do.
+             * @enum {unknown}
+             */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
-            /** @description null: all topics. The role subscribe needs some. */
+            /** @description Scopes the token to these topics. Required for the role `subscribe`. Default: all topics. */
             topics?: components["schemas"]["TopicName"][] | null;
-            /** @description true: a token of role publish may cancel scheduled messages by their key. It needs feature level 6. */
+            /** @description true: a token of the role `publish` may cancel scheduled messages by their ordering key. Needs feature level 6. */
             may_cancel?: boolean | null;
             /** @description From this time on the token gets 401, and it is removed. Default: never. It needs feature level 5, as does the role subscribe. */
             expires_at?: string | null;
         };
         SignIn: {
+            /** @description The token's secret. */
             token: string;
         };
         Session: {
             /** @description Whether requests need a token. */
             needed: boolean;
-            /** @description Of the token; null: none was shown. */
+            /** @description The name of the caller's token; null without one. */
             name: string | null;
             /** @enum {unknown} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | null;
-            /** @description null: all topics. */
+            /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /**
              * Format: date-time
-             * @description null: never.
+             * @description When the token expires; null means never.
              */
             expires_at: string | null;
             /** @description --cluster-name of this node. */
@@ -2251,25 +2401,25 @@ export interface components {
             version: string;
         };
         TokenRotation: {
-            /** @description No earlier secret works for longer than this; 0 ends them at once. Default: 86400. */
+            /** @description How long the old secrets keep working at most; 0 ends them at once. Default: 86400. */
             overlap_seconds?: number | null;
         };
         Token: {
             name: string;
             /** @enum {unknown} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
-            /** @description null: all topics. */
+            /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */
             may_cancel?: boolean;
             /**
              * Format: date-time
-             * @description null: never.
+             * @description When the token expires; null means never.
              */
             expires_at: string | null;
             /**
              * Format: date-time
-             * @description null: never.
+             * @description When the secret was last rotated; null means never.
              */
             rotated_at?: string | null;
             /**
@@ -2284,18 +2434,18 @@ export interface components {
             name: string;
             /** @enum {unknown} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
-            /** @description null: all topics. */
+            /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */
             may_cancel?: boolean;
             /**
              * Format: date-time
-             * @description null: never.
+             * @description When the token expires; null means never.
              */
             expires_at: string | null;
             /**
              * Format: date-time
-             * @description null: never.
+             * @description When the secret was last rotated; null means never.
              */
             rotated_at?: string | null;
             /**
@@ -2305,14 +2455,18 @@ export interface components {
             overlap_ends_at?: string | null;
             /** Format: date-time */
             created_at: string;
+            /** @description The token's secret. */
             token: string;
         };
         AuditEntry: {
             id: number;
             /** Format: date-time */
             at: string;
+            /** @description The name of a token, `anonymous` or `system`. */
             who: string;
+            /** @description The kind of change, such as `publisher.pause`. */
             action: string;
+            /** @description What was changed, such as `publisher/7`. */
             subject: string;
             request_id: string | null;
             /** @description The object before the change; null: it did not exist. */
@@ -2329,14 +2483,14 @@ export interface components {
                 [key: string]: string;
             };
             body: string | null;
-            /** @description For a body that is no text; null: it is in `body`. */
+            /** @description The body, if it is not UTF-8; otherwise null. */
             body_base64: string | null;
         };
-        /** @description What the replay was asked for; null: not given. */
+        /** @description The fields of the request that started the replay; null if a field was not given. */
         ReplayRequest: {
-            /** @description A message's id or a time. */
+            /** @description A message id, or a time of publishing. */
             from: number | string | null;
-            /** @description A message's id or a time. */
+            /** @description A message id, or a time of publishing. */
             to: number | string | null;
             state: components["schemas"]["DeliveryState"][] | null;
             class: components["schemas"]["FailureClass"] | null;
@@ -2349,8 +2503,9 @@ export interface components {
         };
         Replay: {
             id: number;
+            /** @description The publisher's id. */
             publisher: number;
-            /** @description null: the publisher was deleted. */
+            /** @description The publisher's topic; null if the publisher was deleted. */
             topic: string | null;
             /** @description Where the publisher sends now; null: it was deleted. */
             target: string | null;
@@ -2361,7 +2516,7 @@ export interface components {
             request: components["schemas"]["ReplayRequest"];
             /** @description Number of matching messages; null: not all messages were examined yet. */
             matched: number | null;
-            /** @description Only in the answer that starts it: so many of its messages are excluded by the publisher's present filter, as far as they were counted within a second. */
+            /** @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes, as far as they were counted within a second. */
             outside_filter?: number;
             /** @description Number of matching messages that are finished. */
             done: number;
@@ -2390,8 +2545,9 @@ export interface components {
             } | null;
         };
         ReplayTried: {
+            /** @description Number of matching messages. */
             matched: number;
-            /** @description Those of them that the publisher's present filter excludes. */
+            /** @description How many of them the publisher's current filter excludes. */
             outside_filter?: number;
             /** @description false: not all messages were examined. */
             complete: boolean;
@@ -2401,17 +2557,21 @@ export interface components {
             states?: {
                 [key: string]: number;
             };
+            /** @description Up to ten of them. */
             sample: components["schemas"]["MessageListed"][];
         };
         NewMember: {
-            /** @description The node's id, to be certain that it is the one that is meant. */
+            /** @description The id that the node must have, as a guard against a wrong address. */
             id?: number;
-            /** @description HOST:PORT of its Raft transport. */
+            /** @description HOST:PORT of the node's Raft transport. */
             raft: string;
         };
         Member: {
             id: number;
-            /** @enum {unknown} */
+            /**
+             * @description A learner is still catching up, and does not vote.
+             * @enum {unknown}
+             */
             role: "voter" | "learner";
             /** @description HOST:PORT of the Raft transport. */
             raft: string;
@@ -2420,6 +2580,7 @@ export interface components {
             /** @enum {unknown} */
             state: "leader" | "follower" | "unreachable" | "fetching" | "quarantined";
             state_reason: string | null;
+            /** @description The last log entry that the member has applied. */
             applied_index: number | null;
             /** @description Number of log entries that it is behind. */
             lag: number | null;
@@ -2444,36 +2605,38 @@ export interface components {
             };
             /** @description Size of the store's file. */
             store_bytes: number | null;
-            /** @description Mean duration of a sync of the log lately. */
+            /** @description The recent mean duration of an fsync of the log. */
             sync_ms: number | null;
             progress: null | {
                 bytes: number;
-                /** @description About so many in all. */
+                /** @description The approximate total. */
                 of: number;
                 bytes_per_second: number;
             };
         };
         Cluster: {
             cluster_id: string | null;
-            /** @description The node that answers. */
+            /** @description The id of the node that responds. */
             node: number;
+            /** @description The current Raft term. */
             term: number;
-            /** @description null: unknown. */
+            /** @description The leader's id; null if unknown. */
             leader: number | null;
             /**
              * Format: date-time
              * @description When it was elected; while `leader` is null, since when this node has known none.
              */
             leader_since: string | null;
+            /** @description The last log entry that is known to be committed. */
             commit_index: number;
             /** @description Feature level: the features that all members support. */
             level: number;
-            /** @description Whether the level is held, so that members of an older version can return. */
+            /** @description Whether the feature level is held, so that a downgrade is possible. */
             level_held: boolean;
             members: components["schemas"]["Member"][];
         };
         Transfer: {
-            /** @description A member's id. Default: the member with most of the log. */
+            /** @description The id of the new leader. Default: the member with the most complete log. */
             to?: number | null;
         };
         Health: {
@@ -2481,7 +2644,7 @@ export interface components {
             status: "ok" | "ko";
         };
         Stats: {
-            /** @description The node that answers. */
+            /** @description The id of the node that responds. */
             node: number;
             /**
              * Format: date-time
@@ -2558,7 +2721,7 @@ export interface components {
             type: string;
             /** Format: date-time */
             time: string;
-            /** @description The key. */
+            /** @description The ordering key. */
             subject?: string;
             /** @description application/json, or the type of another body that an inbox has received. */
             datacontenttype: string;
@@ -2572,7 +2735,7 @@ export interface components {
         Payload: unknown;
     };
     responses: {
-        /** @description It was changed since: If-Match does not name its current ETag. */
+        /** @description Somebody else has changed the object: If-Match does not name its current ETag. */
         Changed: {
             headers: {
                 [name: string]: unknown;
@@ -2618,7 +2781,7 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description The topic is unknown, or the list is too long. */
+        /** @description The topic does not exist, or the array has too many elements. */
         NotAcceptable: {
             headers: {
                 [name: string]: unknown;
@@ -2663,7 +2826,7 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description Not stored: too many requests are waiting. */
+        /** @description Nothing was stored: too many requests are waiting, or the limit of idempotency keys is reached. */
         Busy: {
             headers: {
                 /** @description Seconds. */
@@ -2694,7 +2857,7 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description It is unknown whether the request was carried out (`unknown_outcome`). It is safe to repeat it with the same Idempotency-Key. */
+        /** @description The outcome is unknown: the request may have been carried out. It is safe to retry with the same Idempotency-Key. */
         UnknownOutcome: {
             headers: {
                 [name: string]: unknown;
@@ -2720,20 +2883,20 @@ export interface components {
         limit: number;
         /** @description The `next_cursor` of the previous page. */
         cursor: string;
-        /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+        /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
         consistency: "linearizable" | "local";
         /** @description Return one line for each check. */
         verbose: string;
-        /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+        /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
         "idempotency-key": string;
-        /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+        /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
         "if-match": string;
         /** @description W3C Trace Context; passed on to the targets. */
         traceparent: string;
     };
     requestBodies: never;
     headers: {
-        /** @description Stands for the options and whether it is active, not for the counts. For `If-Match`. */
+        /** @description The version of the options and of `active`, for `If-Match`. Counts do not change it. */
         etag: string;
     };
     pathItems: never;
@@ -2743,15 +2906,18 @@ export interface operations {
     searchMessages: {
         parameters: {
             query?: {
-                /** @example orders */
+                /**
+                 * @description Only messages of this topic.
+                 * @example orders
+                 */
                 topic?: components["schemas"]["TopicName"];
                 /**
-                 * @description Has a delivery of this publisher.
+                 * @description Only messages with a delivery of this publisher. The conditions on deliveries then apply to that delivery.
                  * @example 1
                  */
                 publisher?: number;
                 /**
-                 * @description Has a delivery in this state; with `publisher`, that publisher's. May be given several times, for any of them.
+                 * @description Only messages with a delivery in this state. Repeat the parameter to match any of several states.
                  * @example [
                  *       "pending",
                  *       "dead"
@@ -2759,17 +2925,17 @@ export interface operations {
                  */
                 state?: components["schemas"]["DeliveryState"][];
                 /**
-                 * @description The delivery's last error is of this class.
+                 * @description Only deliveries whose last error is of this class.
                  * @example http_5xx
                  */
                 class?: components["schemas"]["FailureClass"];
                 /**
-                 * @description The delivery's last error has this HTTP status.
+                 * @description Only deliveries whose last error has this HTTP status.
                  * @example 503
                  */
                 status?: number;
                 /**
-                 * @description A message of a topic with more publishers than this gets only the first so many deliveries that match the search. Default: all.
+                 * @description Lists at most this many matching deliveries per message, which keeps pages small for topics with many publishers. Default: all.
                  * @example 20
                  */
                 deliveries?: number;
@@ -2779,31 +2945,37 @@ export interface operations {
                  */
                 order?: "newest" | "oldest";
                 /**
-                 * @description Has this ordering key.
+                 * @description Only messages with this ordering key.
                  * @example customer-3
                  */
                 key?: string;
                 /**
-                 * @description Inclusive, like received_to.
+                 * @description Only messages published at or after this time.
                  * @example 2026-01-31T09:00:00.000Z
                  */
                 received_from?: string;
-                /** @example 2100-01-31T09:00:00.000Z */
+                /**
+                 * @description Only messages published at or before this time.
+                 * @example 2100-01-31T09:00:00.000Z
+                 */
                 received_to?: string;
                 /**
-                 * @description Has a delivery that finished between these times, inclusive. The latest come first.
+                 * @description Only messages with a delivery that finished at or after this time. The most recently finished come first.
                  * @example 2026-01-31T09:00:00.000Z
                  */
                 processed_from?: string;
-                /** @example 2100-01-31T09:00:00.000Z */
+                /**
+                 * @description Only messages with a delivery that finished at or before this time.
+                 * @example 2100-01-31T09:00:00.000Z
+                 */
                 processed_to?: string;
                 /**
-                 * @description The payload contains this text.
+                 * @description Only messages whose payload contains this string (case-sensitive).
                  * @example cup
                  */
                 q?: string;
                 /**
-                 * @description Has all these attributes: attr[NAME]=VALUE, or attr.NAME=VALUE.
+                 * @description Only messages with these attributes: `attr.NAME=VALUE`, or `attr[NAME]=VALUE`.
                  * @example {
                  *       "kind": "created"
                  *     }
@@ -2812,7 +2984,7 @@ export interface operations {
                     [key: string]: string;
                 };
                 /**
-                 * @description Has all these values at JSON pointers of its payload: field[POINTER]=VALUE, or field.POINTER=VALUE. A value is compared with the JSON text, without the quotes of a string.
+                 * @description Only messages with these values at JSON pointers of the payload: `field.POINTER=VALUE`, or `field[POINTER]=VALUE`. A value is compared with the JSON text, without the quotes of a string.
                  * @example {
                  *       "/customer/id": "3"
                  *     }
@@ -2824,7 +2996,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -2833,7 +3005,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Without payload and history. A page may be short, even empty, and still have a `next_cursor`. */
+            /** @description A page of messages, without payloads and attempts. A page may be short, even empty, and still have a `next_cursor`. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -2864,7 +3036,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -2878,10 +3050,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Synced to the disks of a majority, and applied. */
+            /** @description A majority of the nodes has fsynced the message to disk. */
             201: {
                 headers: {
-                    /** @description true: this is the answer to an earlier request with the same key. */
+                    /** @description true: this is the stored response to an earlier request with the same idempotency key. */
                     "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
@@ -2895,9 +3067,11 @@ export interface operations {
                     "application/json": components["schemas"]["Published"];
                 };
             };
+            /** @description The body is invalid, or the topic does not exist. */
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The message exceeds `--max-message-bytes` (1 MiB by default). */
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             422: components["responses"]["KeyReused"];
@@ -2912,7 +3086,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -2942,10 +3116,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The ids, in the order of the list. */
+            /** @description All messages are stored. */
             201: {
                 headers: {
-                    /** @description true: this is the answer to an earlier request with the same key. */
+                    /** @description true: this is the stored response to an earlier request with the same idempotency key. */
                     "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
@@ -2959,6 +3133,7 @@ export interface operations {
                      *     }
                      */
                     "application/json": {
+                        /** @description The ids, in the order of `payload`. */
                         result: number[];
                         warnings?: components["schemas"]["Warnings"];
                     };
@@ -2967,6 +3142,7 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The topic does not exist, or `payload` has more than `--max-bulk-messages` elements. */
             406: components["responses"]["NotAcceptable"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -2985,7 +3161,7 @@ export interface operations {
                 group?: "topic";
             };
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -3003,10 +3179,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description One result per line, in the same order. */
+            /** @description One result per line, in the same order: `id` and `public_id`, or an `error`. Check every line, because the status is 200 even if some have failed. */
             200: {
                 headers: {
-                    /** @description true: this is the answer to an earlier request with the same key. */
+                    /** @description true: this is the stored response to an earlier request with the same idempotency key. */
                     "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
@@ -3031,7 +3207,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
                 /** @description W3C Trace Context; passed on to the targets. */
                 traceparent?: components["parameters"]["traceparent"];
@@ -3055,10 +3231,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Stored; it is delivered when it is due. */
+            /** @description The message is stored, and will be delivered when it is due. */
             201: {
                 headers: {
-                    /** @description true: this is the answer to an earlier request with the same key. */
+                    /** @description true: this is the stored response to an earlier request with the same idempotency key. */
                     "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
@@ -3090,7 +3266,7 @@ export interface operations {
     getMessage: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -3105,7 +3281,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description With its payload, and the attempts of each delivery. */
+            /** @description The message with its payload, its deliveries and their attempts. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3145,7 +3321,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Their number. */
+            /** @description The number of messages affected. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3170,9 +3346,12 @@ export interface operations {
     explainMessage: {
         parameters: {
             query: {
-                /** @example 1 */
+                /**
+                 * @description The publisher's id.
+                 * @example 1
+                 */
                 publisher: number;
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -3209,9 +3388,12 @@ export interface operations {
     showRequest: {
         parameters: {
             query: {
-                /** @example 1 */
+                /**
+                 * @description The publisher's id.
+                 * @example 1
+                 */
                 publisher: number;
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -3226,7 +3408,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The request. It is not sent. */
+            /** @description The request that the target would get now. Nothing is sent. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3284,6 +3466,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description The message has no delivery to retry, or is being sent. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -3332,6 +3515,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description The message has no delivery to discard, is being sent, or is scheduled and `publisher` was given. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -3348,7 +3532,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -3415,6 +3599,7 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description A topic with this name exists. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -3427,12 +3612,15 @@ export interface operations {
     getTopic: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3463,24 +3651,27 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description true: also delete the topic's publishers and waiting messages, which otherwise prevent it.
+                 * @description true: also delete the topic's publishers and its waiting and scheduled messages.
                  * @example true
                  */
                 force?: boolean;
             };
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Deleted. The header `postoffice-warning` says if the file of definitions will create it again. */
+            /** @description Deleted. The response has the header `postoffice-warning` if the definitions file will create it again. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -3491,6 +3682,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description The topic has publishers or scheduled messages, and `force` is not set. */
             409: components["responses"]["Conflict"];
             412: components["responses"]["Changed"];
             429: components["responses"]["Busy"];
@@ -3503,11 +3695,14 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3555,7 +3750,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3572,7 +3770,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Their number. */
+            /** @description The number of messages affected. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3601,7 +3799,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3618,7 +3819,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Their number. */
+            /** @description The number of messages affected. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3647,7 +3848,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3694,7 +3898,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3725,7 +3932,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3761,7 +3971,10 @@ export interface operations {
                 traceparent?: components["parameters"]["traceparent"];
             };
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 topic: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3776,7 +3989,7 @@ export interface operations {
             /** @description Stored, now or by an earlier request with the same id. The body is empty, except for a challenge. */
             200: {
                 headers: {
-                    /** @description true: this is the answer to an earlier request with the same key. */
+                    /** @description true: this is the stored response to an earlier request with the same idempotency key. */
                     "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
@@ -3785,8 +3998,10 @@ export interface operations {
                 };
             };
             400: components["responses"]["Invalid"];
+            /** @description The signature or token is missing or wrong. */
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The topic does not exist, or has no inbox. */
             404: components["responses"]["NotFound"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -3801,7 +4016,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
@@ -3813,7 +4031,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The new lines are stored. */
+            /** @description The new messages are stored. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -3849,14 +4067,17 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @example orders */
+                /**
+                 * @description The topic's name.
+                 * @example orders
+                 */
                 name: components["schemas"]["TopicName"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Forgotten. */
+            /** @description The links are removed. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -3898,10 +4119,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The results were taken. The answer has up to about 1 MiB, or one request. */
+            /** @description The results were recorded. The response has up to about 1 MiB of requests, or a single larger one. */
             200: {
                 headers: {
-                    /** @description Too many polls wait: pause for so many seconds after an empty answer. */
+                    /** @description Too many polls are waiting: pause for this many seconds after an empty response. */
                     "Retry-After"?: number;
                     [name: string]: unknown;
                 };
@@ -3912,7 +4133,7 @@ export interface operations {
                         stale: string[];
                         /** @description How many publishers name this token, in its topics. */
                         publishers: number;
-                        /** @description true: the poll has waited to its end although messages are left, as under a rate limit. */
+                        /** @description true: the poll timed out although messages are waiting, for example under a rate limit. */
                         more?: boolean;
                     };
                 };
@@ -3920,6 +4141,7 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The token has a link, and another process is fetching for it (`second_fetcher`). */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -3936,11 +4158,11 @@ export interface operations {
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
                 /**
-                 * @description Only those to this topic.
+                 * @description Only links to this topic.
                  * @example orders
                  */
                 topic?: components["schemas"]["TopicName"];
-                /** @description Only those that are silent, or have told of a loss within a week. */
+                /** @description Only links that have missed their heartbeats, or have reported lost messages within a week. */
                 troubled?: boolean;
             };
             header?: never;
@@ -3973,12 +4195,12 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description Of this topic.
+                 * @description Only publishers of this topic.
                  * @example orders
                  */
                 topic?: components["schemas"]["TopicName"];
                 /**
-                 * @description In this state; may be given several times, for any of them.
+                 * @description Only those in this state. Repeat the parameter to match any of several states.
                  * @example [
                  *       "paused",
                  *       "circuit_open"
@@ -3991,7 +4213,7 @@ export interface operations {
                  */
                 name?: string;
                 /**
-                 * @description The publisher's whole `host`, in any case.
+                 * @description The publisher's whole `host`, case-insensitive.
                  * @example crm.example.com
                  */
                 host?: string;
@@ -4001,7 +4223,7 @@ export interface operations {
                  */
                 q?: string;
                 /**
-                 * @description `oldest_undelivered_at`: the one whose oldest undelivered message waits longest comes first, publishers without a backlog last. `backlog`: most waiting messages first. `dead`: most dead and ambiguous deliveries first. A page then begins behind the place at which the last one ended: a publisher whose place changes meanwhile may be on two pages or on none.
+                 * @description `oldest_undelivered_at`: longest-waiting message first, and publishers without a backlog last. `backlog`: most waiting messages first. `dead`: most dead and ambiguous deliveries first. These orders change while you page, so a publisher may appear on two pages or on none.
                  * @example oldest_undelivered_at
                  */
                 sort?: "id" | "oldest_undelivered_at" | "backlog" | "dead";
@@ -4009,7 +4231,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -4028,7 +4250,7 @@ export interface operations {
                         data: components["schemas"]["Publisher"][];
                         /** @description Cursor of the next page; null on the last one. */
                         next_cursor: string | null;
-                        /** @description Of all publishers that match, not of the page alone. */
+                        /** @description Sums over all matching publishers, not only this page. */
                         totals: {
                             publishers: number;
                             backlog: number;
@@ -4073,6 +4295,7 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The topic already has a publisher with this target (`exists`), or has reached `max_publishers` (`too_many_publishers`). */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -4085,7 +4308,7 @@ export interface operations {
     getPublisher: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -4123,11 +4346,11 @@ export interface operations {
     deletePublisher: {
         parameters: {
             query?: {
-                /** @description true: only if it has no waiting, scheduled, dead or ambiguous messages in that moment; otherwise 409. Needs feature level 4, which looks only at waiting ones. */
+                /** @description true: delete the publisher only if it has no waiting, scheduled, dead or ambiguous messages. Needs feature level 4, which checks only waiting messages. */
                 if_settled?: boolean;
             };
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
@@ -4141,7 +4364,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Deleted. The header `postoffice-warning` says if the file of definitions will create it again. */
+            /** @description Deleted. The response has the header `postoffice-warning` if the definitions file will create it again. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -4152,6 +4375,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description `if_settled` is set, and the publisher has unsettled messages. */
             409: components["responses"]["Conflict"];
             412: components["responses"]["Changed"];
             429: components["responses"]["Busy"];
@@ -4164,7 +4388,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
@@ -4220,7 +4444,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
@@ -4240,7 +4464,7 @@ export interface operations {
                  *     }
                  */
                 "application/json": {
-                    /** @description Returned as state_reason. */
+                    /** @description Why the publisher is paused. It is shown as `state_reason`. */
                     reason?: string | null;
                 };
             };
@@ -4274,7 +4498,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
@@ -4320,7 +4544,7 @@ export interface operations {
     listPublisherErrors: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -4384,15 +4608,17 @@ export interface operations {
                 "application/json": {
                     /** @description Any JSON value. Default: {"test":true}; in the topic postoffice.events also with `type` and `text`. */
                     payload?: unknown;
+                    /** @description The test message's attributes. */
                     attributes?: {
                         [key: string]: string;
                     } | null;
+                    /** @description The test message's ordering key. */
                     key?: string | null;
                 };
             };
         };
         responses: {
-            /** @description The publisher, with the attempt in `test`. */
+            /** @description The publisher, with the target's response in `test`. The status is 200 even if the target failed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4469,7 +4695,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                /** @description An `ETag` from an earlier response, several of them, or `*`. The request returns 412 if none is current. */
                 "If-Match"?: components["parameters"]["if-match"];
             };
             path: {
@@ -4516,7 +4742,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Makes it safe to repeat the request: for 24 hours, or the cluster's --idempotency-window, the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                /** @description Makes the request safe to retry: for 24 hours (`--idempotency-window`), the same key and body return the first response and store nothing new. 1 to 255 visible ASCII characters. A key in quotes, which are part of it, may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
             };
             path: {
@@ -4578,12 +4804,12 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description Of this publisher.
+                 * @description Only replays of this publisher.
                  * @example 1
                  */
                 publisher?: number;
                 /**
-                 * @description In this state; may be given several times, for any of them.
+                 * @description Only those in this state. Repeat the parameter to match any of several states.
                  * @example [
                  *       "running"
                  *     ]
@@ -4593,7 +4819,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -4602,7 +4828,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description A page. It may be short and still have a next one. */
+            /** @description A page. It may be short and still have a `next_cursor`. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4625,7 +4851,7 @@ export interface operations {
     getReplay: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -4761,7 +4987,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Signed out. */
+            /** @description The session cookie is removed. */
             204: {
                 headers: {
                     "set-cookie"?: string;
@@ -4825,7 +5051,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description True. */
+            /** @description The check has passed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4835,7 +5061,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["Invalid"];
-            /** @description False; the body has the failed checks. */
+            /** @description The check has failed, and the body says why. */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -4858,7 +5084,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description True. */
+            /** @description The check has passed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4868,7 +5094,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["Invalid"];
-            /** @description False; the body has the failed checks. */
+            /** @description The check has failed, and the body says why. */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -4891,7 +5117,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description True. */
+            /** @description The check has passed. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4901,7 +5127,7 @@ export interface operations {
                 };
             };
             400: components["responses"]["Invalid"];
-            /** @description False; the body has the failed checks. */
+            /** @description The check has failed, and the body says why. */
             503: {
                 headers: {
                     [name: string]: unknown;
@@ -4921,7 +5147,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Text format 0.0.4. */
+            /** @description The metrics, in Prometheus's text format 0.0.4. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -4945,7 +5171,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The cluster. */
+            /** @description The cluster as this node sees it. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5117,7 +5343,7 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description true: a single node leaves damaged messages out. Otherwise damage cuts the download.
+                 * @description true: a single node leaves corrupted messages out. Otherwise corruption aborts the download.
                  * @example true
                  */
                 incomplete?: boolean;
@@ -5141,7 +5367,7 @@ export interface operations {
             };
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
-            /** @description This node streams two backups already. */
+            /** @description This node is already streaming two backups. */
             429: {
                 headers: {
                     [name: string]: unknown;
@@ -5160,7 +5386,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -5208,7 +5434,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The token. Only this answer has it. */
+            /** @description The token. Only this response shows its secret. */
             201: {
                 headers: {
                     [name: string]: unknown;
@@ -5237,14 +5463,17 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example root */
+                /**
+                 * @description The token's name.
+                 * @example root
+                 */
                 name: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Revoked: requests with it are refused. */
+            /** @description The token is revoked: requests with it now return 401. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -5267,7 +5496,10 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @example root */
+                /**
+                 * @description The token's name.
+                 * @example root
+                 */
                 name: string;
             };
             cookie?: never;
@@ -5283,7 +5515,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The token. Only this answer has the new secret. */
+            /** @description The token. Only this response shows the new secret. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5298,6 +5530,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description The token is defined in a node's tokens file, or the feature level is too low. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -5316,12 +5549,12 @@ export interface operations {
                  */
                 who?: string;
                 /**
-                 * @description Such as `publisher.pause`.
+                 * @description The kind of change, such as `publisher.pause`.
                  * @example topic.create
                  */
                 action?: string;
                 /**
-                 * @description Such as `publisher/7` or `topic/orders`.
+                 * @description What was changed, such as `publisher/7` or `topic/orders`.
                  * @example topic/orders
                  */
                 subject?: string;
@@ -5329,7 +5562,7 @@ export interface operations {
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -5373,7 +5606,7 @@ export interface operations {
                 publisher?: number;
                 /** @description Only this topic, with all its publishers; not together with `publisher`. */
                 topic?: components["schemas"]["TopicName"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -5403,7 +5636,7 @@ export interface operations {
     listTroubles: {
         parameters: {
             query?: {
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -5412,7 +5645,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The troubles. */
+            /** @description The problems. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -5431,22 +5664,30 @@ export interface operations {
     listHistory: {
         parameters: {
             query?: {
-                /** @example 1 */
+                /**
+                 * @description The publisher's id.
+                 * @example 1
+                 */
                 publisher?: number;
                 /**
                  * @description This topic and its publishers.
                  * @example orders
                  */
                 topic?: components["schemas"]["TopicName"];
-                /** @example publisher */
+                /**
+                 * @description Only entries of this type.
+                 * @example publisher
+                 */
                 type?: components["schemas"]["HistoryType"];
+                /** @description Only entries from this time on. */
                 from?: string;
+                /** @description Only entries up to this time. */
                 to?: string;
                 /** @description Maximum number of entries in a page. */
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
                 cursor?: components["parameters"]["cursor"];
-                /** @description local: answer from this node's own data, which may be behind. The answer then has postoffice-applied-index. */
+                /** @description `local` reads this node's own data, which may be stale. The response then has the header `postoffice-applied-index`. */
                 consistency?: components["parameters"]["consistency"];
             };
             header?: never;
@@ -5517,6 +5758,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
+                /** @description The `ETag` of a cached copy. */
                 "If-None-Match"?: string;
             };
             path?: never;
@@ -5524,7 +5766,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description OpenAPI 3.1. */
+            /** @description The description, in OpenAPI 3.1. */
             200: {
                 headers: {
                     etag?: string;
@@ -5550,7 +5792,7 @@ export interface operations {
             header: {
                 /** @description The message's id. */
                 "message-id": number;
-                /** @description Standard Webhooks: the same for all attempts of a message. Use it to drop duplicates. */
+                /** @description Standard Webhooks: the same for all attempts and replays of a message. Deduplicate by this header together with postoffice-replay. */
                 "webhook-id": components["schemas"]["DeliveryId"];
                 /** @description Standard Webhooks: time of this attempt, in seconds since 1970. */
                 "webhook-timestamp": number;
@@ -5558,19 +5800,19 @@ export interface operations {
                 "webhook-signature"?: string;
                 /** @description The message's topic. */
                 "postoffice-topic": components["schemas"]["TopicName"];
-                /** @description Number of the attempt, from 1. */
+                /** @description The number of failures that have counted toward max_attempts, plus one. Several requests can have the same number. */
                 "postoffice-attempt": number;
                 /** @description An earlier attempt may have arrived. */
                 "postoffice-maybe-duplicate"?: "true";
                 /** @description For a message that has come over a link: the name of its site's token; over several links their names, the last one first, joined by /. */
                 "postoffice-origin"?: string;
-                /** @description The same for all copies of the message, and for no other one, also if its site's disk was copied or set back. */
+                /** @description The same for all copies of the message, and for no other message, even if its site's disk was cloned or restored from a snapshot. */
                 "postoffice-origin-id"?: components["schemas"]["PublicId"];
                 /** @description Its public id at that site. */
                 "postoffice-origin-public-id"?: components["schemas"]["PublicId"];
                 /** @description When that site has received it. */
                 "postoffice-origin-received-at"?: string;
-                /** @description Id of the replay that it belongs to. */
+                /** @description The id of the replay that sends the message. */
                 "postoffice-replay"?: number;
                 /** @description For a message from an inbox: when it was stored. */
                 "postoffice-received-at"?: string;
@@ -5598,7 +5840,7 @@ export interface operations {
                 };
                 content?: never;
             };
-            /** @description With Retry-After: the publisher waits until then, and no attempt is used up. */
+            /** @description The publisher slows down and obeys Retry-After. The failure counts toward max_attempts only if this message keeps failing while others succeed. */
             429: {
                 headers: {
                     /** @description Seconds. */
@@ -5607,7 +5849,7 @@ export interface operations {
                 };
                 content?: never;
             };
-            /** @description Like 429. */
+            /** @description Like 429 for up to 75 seconds after a success. After that the target counts as down. */
             503: {
                 headers: {
                     /** @description Seconds. */
@@ -5623,7 +5865,7 @@ export interface operations {
                 };
                 content?: never;
             };
-            /** @description A failure: the message is retried. Redirects are not followed. */
+            /** @description A failure: the message is retried with exponential backoff, unless the status is in success_statuses or dead_statuses. Redirects are not followed. */
             default: {
                 headers: {
                     [name: string]: unknown;
