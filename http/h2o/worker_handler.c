@@ -96,9 +96,7 @@ static struct transfer *copy_request(h2o_req_t *request)
     exchange->body = copies_body ? append(&to, body) : text_of(body);
     exchange->old = request->version == 0x100;
     exchange->refusal = request->refusal.status;
-    exchange->fault = exchange->refusal == 413
-                          ? "The body is larger than this node takes (--max-body-bytes)."
-                          : request->refusal.reason;
+    exchange->fault = exchange->refusal == 413 ? "The body is too large." : request->refusal.reason;
     return transfer;
 }
 

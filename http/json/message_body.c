@@ -23,7 +23,7 @@ static const char *add_attribute(struct attribute_walk *walk, struct slice name,
     if (name.length == 0 || name.length > BOUND_ATTRIBUTE_NAME)
         return "has a name that is not 1 to 256 bytes long";
     if (value->kind != KIND_STRING || json_value_text(value, arena, &text) != 0)
-        return PROBLEM_INVALID ": a text is expected";
+        return PROBLEM_INVALID ": an attribute's value must be a string";
     if (text.length > BOUND_ATTRIBUTE_VALUE)
         return "is longer than 1024 bytes";
     uint32_t hash = walk->hashes[walk->count] = (uint32_t)key_hash(name);
@@ -44,7 +44,7 @@ static size_t read_attributes(struct body_fields *fields, struct encoder *out)
     if (object == NULL || body_fields_is_empty_list(object))
         return 0;
     if (object->kind != KIND_OBJECT) {
-        body_fields_expect(fields, "attributes", "an object of texts");
+        body_fields_expect(fields, "attributes", "an object of strings");
         return 0;
     }
     struct attribute_walk walk;
@@ -90,14 +90,14 @@ static bool read_shared(struct body_fields *fields, enum body_schedule schedule,
 }
 
 static bool set_payload(struct message *message, struct slice payload, size_t other_bytes,
-                        const struct body_limits *limits, struct problem *problem)
+                        const struct body_limits *limits, struct arena *arena,
+                        struct problem *problem)
 {
     message->payload = payload;
     if (payload.length + other_bytes <= limits->message_bytes_max)
         return true;
-    problem_set(
-        problem, 413, "too_large",
-        "The message is too large: its payload, attributes and key count (--max-message-bytes).");
+    problem_too_large(problem, arena, "The message, with its attributes and key,",
+                      limits->message_bytes_max, "--max-message-bytes");
     return false;
 }
 
@@ -110,7 +110,7 @@ static void read_message(struct body_fields *fields, enum body_schedule schedule
     if (!read_shared(fields, schedule, attributes, ret_message, &topic, &bytes))
         return;
     set_payload(ret_message, body_fields_value(fields, "payload")->span, bytes, limits,
-                fields->problem);
+                fields->arena, fields->problem);
     *ret_publish = (struct backend_publish){.topic = topic, .messages = ret_message, .count = 1};
 }
 
@@ -144,7 +144,7 @@ void request_body_test(struct slice body, bool of_notices, const struct body_lim
                                       : "{\"test\":true}";
     if (problem->status == 0)
         set_payload(ret_message, payload != NULL ? payload->span : slice_text(standard),
-                    bytes + ret_message->key.length, limits, problem);
+                    bytes + ret_message->key.length, limits, arena, problem);
 }
 
 void request_body_line(struct slice line, const struct body_limits *limits, struct arena *arena,
@@ -213,7 +213,7 @@ static void split(struct slice list, const struct message *shared, size_t shared
             return;
         }
         messages[count] = *shared;
-        if (!set_payload(&messages[count++], item.span, shared_bytes, limits, problem))
+        if (!set_payload(&messages[count++], item.span, shared_bytes, limits, arena, problem))
             return;
     }
     publish->messages = messages;

@@ -453,7 +453,7 @@ static const char *add_header(struct encoder *list, struct slice name,
 {
     struct slice text;
     if (value->kind != KIND_STRING || json_value_text(value, arena, &text) != 0)
-        return "is invalid: a text is expected";
+        return "is invalid: a header's value must be a string";
     if (name.length == 0 || name.length > BOUND_HEADER_NAME)
         return "has a name that is not 1 to 128 bytes long";
     if (text.length > BOUND_HEADER_VALUE)
@@ -476,7 +476,7 @@ static void read_headers(struct body_fields *fields, const struct option_info *o
     if (object == NULL || body_fields_is_empty_list(object))
         return;
     if (object->kind != KIND_OBJECT) {
-        body_fields_expect(fields, option->name, "an object of texts");
+        body_fields_expect(fields, option->name, "an object of strings");
         return;
     }
     struct json_scan scan = json_scan_of(object->span);

@@ -51,6 +51,15 @@ void problem_set(struct problem *problem, int status, const char *code, const ch
     problem->detail = detail;
 }
 
+void problem_too_large(struct problem *problem, struct arena *arena, const char *what,
+                       size_t limit_bytes, const char *flag)
+{
+    char words[256];
+    snprintf(words, sizeof words, "%s is too large: the limit is %zu bytes (%s).", what,
+             limit_bytes, flag);
+    problem_set(problem, 413, "too_large", (const char *)arena_copy(arena, slice_text(words)).data);
+}
+
 static void add(struct problem *problem, struct problem_error error)
 {
     if (error.element.length > PROBLEM_NAME_MAX)

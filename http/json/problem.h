@@ -18,6 +18,7 @@
 
 #include "base/codec.h"
 #include "base/json_write.h"
+#include "base/memory.h"
 #include "base/slice.h"
 
 /* These are the original's texts. */
@@ -65,6 +66,10 @@ struct problem {
 
 /* Sets status and code, and the detail. The first call wins. */
 void problem_set(struct problem *problem, int status, const char *code, const char *detail);
+
+/* Sets 413 with a detail in `arena`: "WHAT is too large: the limit is N bytes (FLAG)." */
+void problem_too_large(struct problem *problem, struct arena *arena, const char *what,
+                       size_t limit_bytes, const char *flag);
 /* Adds an error of a field and makes the problem a 400 unless it is one already. */
 void problem_field(struct problem *problem, const char *field, const char *text);
 void problem_element(struct problem *problem, const char *field, struct slice element,

@@ -61,9 +61,11 @@ static bool check_size(struct request *request, size_t bytes)
 {
     if (bytes <= request_limits(request)->message_bytes_max)
         return true;
-    request_refuse(request, 413, "too_large",
-                   "The message is too large (--max-message-bytes): its headers count, and a body "
-                   "that is not JSON counts as a string, if binary in base64.");
+    struct problem problem = {0};
+    problem_too_large(&problem, &request->arena,
+                      "The message, with its headers and its body as JSON (base64 if binary),",
+                      request_limits(request)->message_bytes_max, "--max-message-bytes");
+    request_fail(request, &problem);
     return false;
 }
 

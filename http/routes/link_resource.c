@@ -127,8 +127,8 @@ void link_take(struct request *request)
                     "The body must be " LINK_CONTENT_TYPE
                     ", as a publisher of type postoffice sends it.");
     if (size > server->options.body_bytes_max)
-        problem_set(&problem, 413, "too_large",
-                    "The body is too large once it is inflated (--max-body-bytes).");
+        problem_too_large(&problem, &request->arena, "The inflated body",
+                          server->options.body_bytes_max, "--max-body-bytes");
     if (server->inflating_bytes >= BOUND_PACKING_BYTES)
         problem_from_code(&problem, ERR_BUSY, NULL, "Too much is waiting to be inflated.");
     if (request_failed(request, &problem))

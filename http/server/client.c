@@ -254,12 +254,15 @@ static struct request *request_new(struct http_server *server, struct exchange *
 static void refuse(struct request *request, int status, const char *fault)
 {
     struct problem problem = {.close = true, .retry_after = status == 503};
-    problem_set(&problem, status,
-                status == 408   ? "timeout"
-                : status == 413 ? "too_large"
-                : status == 503 ? "busy"
-                                : "bad_request",
-                fault);
+    if (status == 413)
+        problem_too_large(&problem, &request->arena, "The body",
+                          request->server->options.body_bytes_max, "--max-body-bytes");
+    else
+        problem_set(&problem, status,
+                    status == 408   ? "timeout"
+                    : status == 503 ? "busy"
+                                    : "bad_request",
+                    fault);
     request_fail(request, &problem);
 }
 

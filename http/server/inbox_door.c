@@ -51,6 +51,14 @@ static void fail(struct request *request, int status, const char *code, const ch
     request_fail(request, &problem);
 }
 
+static void fail_too_large(struct request *request)
+{
+    struct problem problem = {0};
+    problem_too_large(&problem, &request->arena, "The body",
+                      request_limits(request)->message_bytes_max, "--max-message-bytes");
+    request_fail(request, &problem);
+}
+
 /* Senders give up after 4xx, and a node that is behind may lack the inbox, its new secret or a new
  * token. If this returns false, the request waits or has been answered. */
 static bool may_refuse(struct request *request)
@@ -346,8 +354,7 @@ void inbox_door_enter(struct request *request)
     if (topic == NULL || inbox_answer_open_check(request, &topic->options.inbox))
         return;
     if (request->body.length > request_limits(request)->message_bytes_max)
-        fail(request, 413, "too_large",
-             "The body is larger than a message may be (--max-message-bytes).");
+        fail_too_large(request);
     else if (is_still_wrong(request, topic))
         fail_if_current(request, 401, "unauthorized", request->signature_fault);
     else if (request->forwarded || topic->options.inbox.kind == INBOX_TOKEN ||

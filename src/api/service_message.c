@@ -201,8 +201,9 @@ static const char *conflict_text(enum command_type type, int code)
         return "The message waits for the time that it is scheduled for. Until then it can only be "
                "discarded for all publishers at once: name none.";
     return type == COMMAND_RETRY
-               ? "Nothing of this message can be tried again: it waits for its turn or its time, "
-                 "was filtered, or is delivered (a replay sends it once more)."
+               ? "The message has no failed delivery to retry: it is waiting for its first "
+                 "attempt, is scheduled, was filtered out, or was delivered. Use a replay to send "
+                 "a delivered message again."
                : "Nothing of this message can be discarded: it is delivered or filtered, or its "
                  "topic has no publisher.";
 }

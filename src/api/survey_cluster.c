@@ -48,10 +48,10 @@ static void add_absent(struct survey *survey, const struct backend_status *statu
         entry.detail = slice_text(member->state_reason != NULL ? member->state_reason : "");
         entry.advice = "If that lasts, read its log.";
     } else if (status->leader_id == 0) { /* Only a leader can remove a member. */
-        entry.text = "It is missing.";
+        entry.text = "The node is unreachable.";
         entry.advice = "Start it: a leader needs a majority of the members.";
     } else {
-        entry.text = "It is missing.";
+        entry.text = "The node is unreachable.";
         entry.advice = "Start it, or remove it if it is gone for good.";
         entry.command = "postoffice cluster members";
     }

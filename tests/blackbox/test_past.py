@@ -189,7 +189,7 @@ def test_figures_of_members(cluster):
     assert alone > later
     wait_until(lambda: members(new)[cluster.id_of(last)]["unreachable_since"], "it is missing")
     shown = run_program("status", f"--url={new.url}").stdout
-    assert "is missing" in shown and "cluster remove" not in shown, "that needs a leader"
+    assert "is unreachable" in shown and "cluster remove" not in shown, "that needs a leader"
 
 
 def test_on_the_command_line(node, new_receiver):

@@ -147,10 +147,13 @@ def test_body_above_the_bound_is_413(new_node):
     fitting = {"topic": "orders", "attributes": {}, "payload": "x" * 3000}
     assert node.post("/api/messages", fitting).status == 201
     large = {**fitting, "payload": "x" * 5000}
-    assert_problem(node.post("/api/messages", large), 413)
+    answer = node.post("/api/messages", large)
+    assert_problem(answer, 413)
+    assert "4096 bytes (--max-message-bytes)" in answer.json()["detail"]
     huge = {**fitting, "payload": "x" * 70_000}
     answer = node.post("/api/messages", huge)
     assert answer.status == 413, answer
+    assert "65536 bytes (--max-body-bytes)" in answer.json()["detail"]
     bulk = {**fitting, "payload": ["x" * 3000, "x" * 5000]}
     assert_problem(node.post("/api/bulk_messages", bulk), 413)
     assert node.post("/api/messages", fitting).status == 201

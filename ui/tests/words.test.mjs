@@ -397,8 +397,8 @@ test('the health line names the worst first', async () => {
     assert.equal(says({ troubles: [note] }), 'Postoffice is healthy.')
     const stuck = { kind: 'publisher_stuck', severity: 'error', subject: 'publisher 3 of a.b', text: 'One. Two. Three.' }
     assert.equal(says({ troubles: [stuck, note] }), 'Publisher 3 of a.b: One. Two.')
-    const down = { kind: 'member_down', severity: 'warning', subject: 'node 3', node: 3, text: 'It is missing.' }
-    assert.equal(says({ troubles: [stuck, down] }), 'Node 3: It is missing.')
+    const down = { kind: 'member_down', severity: 'warning', subject: 'node 3', node: 3, text: 'The node is unreachable.' }
+    assert.equal(says({ troubles: [stuck, down] }), 'Node 3: The node is unreachable.')
     assert.match(says({ troubles: [{ ...stuck, kind: 'dropped' }, down] }), /One\. Two/)
     assert.match(says({ troubles: [stuck], isCustomer: true }), /^Endpoint 3/)
     const none = { leader: null, leader_since: '2026-12-18T18:19:26Z', members: [member(1), member(2, gone), member(3, gone)] }

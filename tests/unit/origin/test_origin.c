@@ -389,7 +389,7 @@ static void test_rubbish_is_told(void **state)
         {"[{\"id\": 5, \"topic\": \"a\"}]", "entry 5: payload can't be blank"},
         {"[{\"id\": 5, \"topic\": \"a\", \"payload\": 1, "
          "\"attributes\": {\"n\": 1}}]",
-         "entry 5: attributes.n is invalid: a text is expected"},
+         "entry 5: attributes.n is invalid: an attribute's value must be a string"},
         {"[{\"id\": 5, \"bulk\": true, \"payload\": 1}]",
          "entry 5: is a bulk, but its payload is not a list"},
         {"[{\"id\": 5, \"bulk\": true, \"payload\": [{\"topic\": \"a\"}, 1]}]",

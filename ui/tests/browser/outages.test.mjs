@@ -57,7 +57,7 @@ const healthy = (page) => health(page, /^Postoffice is healthy\./)
 test('the leader fails', async (t) => {
     const { cluster, page, leader } = await follower(t, () => 'topics')
     await cluster.kill(leader)
-    await health(page, new RegExp(`Node ${leader + 1}: It is missing.*One more failure stops everything`))
+    await health(page, new RegExp(`Node ${leader + 1}: The node is unreachable.*One more failure stops everything`))
     await page.getByRole('link', { name: 'orders' }).waitFor()
     cluster.run(leader)
     await healthy(page)

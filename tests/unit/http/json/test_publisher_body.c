@@ -130,8 +130,8 @@ static void test_option_errors(void **state)
         {"\"rate_limit_per_second\":0",
          "400 rate_limit_per_second: is invalid: an integer from 1 to 1000000 "
          "is expected"},
-        {"\"headers\":[1]", "400 headers: is invalid: an object of texts is expected"},
-        {"\"headers\":{\"a\":1}", "400 headers/a: is invalid: a text is expected"},
+        {"\"headers\":[1]", "400 headers: is invalid: an object of strings is expected"},
+        {"\"headers\":{\"a\":1}", "400 headers/a: is invalid: a header's value must be a string"},
         {"\"headers\":{\"Ab\":\"1\",\"aB\":\"2\"}", "400 headers/aB: is given twice"},
         {"\"headers\":{\"\":\"1\"}", "400 headers: has a name that is not 1 to 128 bytes long"},
         {"\"basic_auth\":\"u:p\",\"bearer_token\":\"t\"",

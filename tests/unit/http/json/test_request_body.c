@@ -204,12 +204,12 @@ static void test_message_errors(void **state)
     body_expect("400 topic: can't be blank; payload: can't be blank");
     read_message("{\"topic\":\"no topic\",\"payload\":1,\"attributes\":[1]}");
     body_expect("400 topic: " NAME_FAULT "; attributes: is invalid: an object "
-                "of texts is expected");
+                "of strings is expected");
     read_message("{\"topic\":\"t\",\"payload\":1,\"attributes\":"
                  "{\"a\":1,\"b\":null,\"c\":\"\\ud800\",\"d\":\"\",\"d\":\"\"}}");
-    body_expect("400 attributes/a: is invalid: a text is expected; "
-                "attributes/b: is invalid: a text is expected; attributes/c: "
-                "is invalid: a text is expected; attributes/d: is given twice");
+    body_expect("400 attributes/a: is invalid: an attribute's value must be a string; "
+                "attributes/b: is invalid: an attribute's value must be a string; attributes/c: "
+                "is invalid: an attribute's value must be a string; attributes/d: is given twice");
     read_message("{\"topic\":\"t\",\"payload\":1,\"payload\":2,"
                  "\"attributes\":{}}");
     body_expect("400 payload: is given twice");
