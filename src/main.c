@@ -53,9 +53,9 @@ static const struct subcommand command_serve = {
     .name = "serve",
     .summary = "run a node",
     .detail = "Each setting can also be given as an environment variable: --raft-listen is "
-              "POSTOFFICE_RAFT_LISTEN. A flag beats a variable, a variable beats the default. "
+              "POSTOFFICE_RAFT_LISTEN. A flag overrides a variable, which overrides the default. "
               "Sizes and durations may have a unit, such as 64GiB, 7d, 30s or 500ms. Files that "
-              "settings name are read again within seconds after they change, and on SIGHUP. Open "
+              "settings name are reloaded within seconds after they change, and on SIGHUP. Open "
               "connections stay, and a node keeps the old content if the new one is invalid.",
     .flags = settings_flags,
     .example = "postoffice serve --data-dir /var/lib/postoffice\n"

@@ -65,7 +65,7 @@ static const struct setting table[] = {
     {"listen", "HOST:PORT", "127.0.0.1:4000", KIND_ADDRESSES, AT(listen), 0, SETTINGS_LISTEN_MAX,
      "address of the HTTP API, web admin, health checks and metrics; repeatable", NULL},
     {"data-dir", "DIR", "./data", KIND_PATH, AT(data_dir), 0, 0,
-     "directory of all the node's data; one process at a time", NULL},
+     "directory of all the node's data, which is not encrypted; one process at a time", NULL},
     {"node-id", "N", NULL, KIND_U32, AT(node_id), 1, 65535,
      "id of the node, which never changes (default: the id stored in the data directory; a new "
      "node gets 1, or in Kubernetes the id that --initial-cluster gives to its host name)",
@@ -109,7 +109,7 @@ static const struct setting table[] = {
      "accept nothing else (default: require, with --cluster-tls-cert)",
      NULL},
     {"election-timeout-ms", "MS", "1000", KIND_U32, AT(election_timeout_ms), 50, 60000,
-     "time without the leader after which the others elect a new one", NULL},
+     "time without the leader after which the other nodes start a failover", NULL},
     {"heartbeat-ms", "MS", "100", KIND_U32, AT(heartbeat_ms), 5, 10000,
      "interval of the leader's heartbeats; at most a third of the election timeout", NULL},
     {"api-tokens-file", "FILE", NULL, KIND_PATH, AT(api_tokens_file), 0, 0,
@@ -128,7 +128,7 @@ static const struct setting table[] = {
     {"cors-allow-origin", "http[s]://HOST[:PORT]", NULL, KIND_ORIGINS, AT(cors_origins), 0,
      SETTINGS_ORIGINS_MAX, "web pages of this origin may read and publish; repeatable", NULL},
     {"target-policy", "default|strict", "default", KIND_POLICY, AT(target_strict), 0, 0,
-     "addresses that deliveries may reach; strict forbids loopback and private ones", NULL},
+     "SSRF protection for deliveries; strict also forbids loopback and private addresses", NULL},
     {"target-allow", "CIDR", NULL, KIND_RANGES, AT(target_allow), 0, BOUND_TARGET_RANGES,
      "addresses that deliveries may reach whatever the policy; repeatable", NULL},
     {"customer-allow", "CIDR", NULL, KIND_RANGES, AT(customer_allow), 0, BOUND_TARGET_RANGES,
@@ -163,13 +163,11 @@ static const struct setting table[] = {
     {"drain-seconds", "S", "10", KIND_U32, AT(drain_seconds), 0, 3600,
      "how long deliveries in flight may take to end at SIGTERM", NULL},
     {"shutdown-delay-seconds", "S", NULL, KIND_U32, AT(shutdown_delay_seconds), 0, 3600,
-     "how long the API still answers after SIGTERM, with /readyz at 503, so that clients go "
+     "how long the API still responds after SIGTERM, with /readyz at 503, so that clients go "
      "elsewhere (default: 5 in a cluster and in Kubernetes, else 0)",
      NULL},
     {"idle-timeout-seconds", "S", "620", KIND_U32, AT(idle_timeout_seconds), 1, 86400,
-     "how long a client's connection is kept between requests; longer than a load balancer in "
-     "front keeps it",
-     NULL},
+     "keep-alive timeout of client connections; set it above that of your load balancer", NULL},
     {"max-bulk-messages", "N", "3000", KIND_U32, AT(max_bulk_messages), 1, 100000,
      "most messages in one bulk request, 47 MiB in all; more get 406", "MAX_BULK_MESSAGES"},
     {"max-body-bytes", "BYTES", "16MiB", KIND_U64, AT(max_body_bytes), 1024, 32 * 1024 * 1024,
@@ -178,13 +176,14 @@ static const struct setting table[] = {
      "largest payload, attributes and key of one message; larger ones get 413", NULL},
     {"retention", "SECONDS", "7d", KIND_U64, AT(retention_seconds), 1, 36500 * 86400ull,
      "how long delivered, discarded and filtered messages are kept, unless their topic says "
-     "otherwise",
+     "otherwise. Retention never removes a backlog or dead letters",
      "CLEAN_MESSAGES_THRESHOLD"},
     {"topic-max-bytes", "BYTES", "0", KIND_U64, AT(topic_max_bytes), 0, 1024 * 1024 * GIB,
-     "the max_backlog_bytes of topics that are created without one; 0: no limit", NULL},
+     "the quota (max_backlog_bytes) of topics that are created without one; 0: no limit", NULL},
     {"max-idempotency-keys", "N", "10000000", KIND_U64, AT(max_idempotency_keys), 1, UINT32_MAX,
-     "most idempotency keys, at 400 bytes each; further ones get 429. If it is not set, the limit "
-     "grows up to 120 million where the disk has the room. The leader's value counts",
+     "most idempotency keys, at 400 bytes each; beyond it, a new key gets 429, or 503 at an inbox. "
+     "If it is not set, the limit grows up to 120 million where the disk has the space. The "
+     "leader's value counts",
      NULL},
     {"idempotency-window", "SECONDS", "24h", KIND_U32, AT(idempotency_window_seconds), 600, 86400,
      "how long idempotency keys and the ids of webhooks are kept, from 10m to 24h. The leader's "

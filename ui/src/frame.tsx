@@ -236,7 +236,7 @@ function AllTroubles() {
     return (
         <>
             {' '}
-            <a href="./">{more === 0 ? 'What to do' : `And ${counted(more, 'more trouble')}`}</a>
+            <a href="./">{more === 0 ? 'What to do' : `And ${counted(more, 'more problem')}`}</a>
         </>
     )
 }

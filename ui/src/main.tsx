@@ -150,7 +150,7 @@ function App() {
     if (known === undefined) {
         return sessionProblem.value === undefined ? null : (
             <p class="door" role="alert">
-                Postoffice does not answer. Trying again.
+                Postoffice does not respond. Trying again.
             </p>
         )
     }

@@ -65,7 +65,7 @@ static const struct flag common_flags[] = {
     {.name = "json",
      .letter = 'j',
      .kind = FLAG_SWITCH,
-     .help = "print the node's answer as it is",
+     .help = "print the node's JSON response unchanged",
      .group = 1},
     {.name = NULL},
 };

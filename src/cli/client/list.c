@@ -18,12 +18,12 @@ const struct flag list_flags[] = {
     {.name = "cursor",
      .kind = FLAG_TEXT,
      .value = "CURSOR",
-     .help = "continue after an earlier answer"},
+     .help = "continue an earlier listing with its next page"},
     {.name = "consistency",
      .kind = FLAG_CHOICE,
      .value = "local",
      .place = PLACE_QUERY,
-     .help = "answer from this node's own store, without the leader"},
+     .help = "read this node's own store without the leader; may be stale"},
     {.name = NULL},
 };
 

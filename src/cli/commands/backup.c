@@ -104,7 +104,7 @@ static int run(struct invocation *invocation)
 static const struct flag flags[] = {
     {.name = "incomplete",
      .kind = FLAG_SWITCH,
-     .help = "leave out the damaged messages of a single node instead of failing"},
+     .help = "leave out the corrupted messages of a single node instead of failing"},
     {.name = NULL},
 };
 

@@ -192,7 +192,7 @@ static int hold_level(struct invocation *invocation)
 
 static const struct subcommand command_hold_level = {
     .name = "hold-level",
-    .summary = "keep the feature level, so that members can return to the previous version",
+    .summary = "keep the feature level, so that you can downgrade to the previous version",
     .detail = "Once all members run a new version, the cluster raises its feature level, and older "
               "versions can no longer take part. Give this command before the first member is "
               "upgraded to decide for yourself when: release-level lets it rise. It works with a "

@@ -50,10 +50,10 @@ static const struct flag compact_flags[] = {
 const struct subcommand command_compact = {
     .name = "compact",
     .summary = "rewrite a stopped node's files without removed data",
-    .detail = "It gives the space back, and meanwhile needs room for a copy of what is left. It "
-              "may be interrupted at any time. In a cluster, compact one member after the other. "
-              "A message that retention has removed stays if it shares a record with stored ones; "
-              "erasing its key ends that.",
+    .detail = "Compaction frees disk space, and meanwhile needs space for a copy of what is left. "
+              "It may be interrupted at any time. In a cluster, compact one member after the "
+              "other. A message that retention has removed stays if it shares a record with stored "
+              "ones; erasing its key ends that.",
     .flags = compact_flags,
     .example = "postoffice compact --data-dir /var/lib/postoffice",
     .run = compact,

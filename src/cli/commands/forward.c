@@ -599,17 +599,17 @@ static const struct flag flags[] = {
     {.name = "max",
      .kind = FLAG_NUMBER,
      .value = "N",
-     .help = "requests at the same time, of all publishers together (default: 64)"},
+     .help = "maximum number of concurrent requests, of all publishers together (default: 64)"},
     {.name = "interval",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
-     .help = "pause so long when there is nothing to fetch, such as 15m on a metered line "
+     .help = "pause this long when there is nothing to fetch, such as 15m on a metered network "
              "(default: wait at the node)"},
     {.name = "wait",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
-     .help =
-         "let a poll wait so long at the node; less than the time-out of any proxy (default: 25)"},
+     .help = "how long a long poll waits at the node; less than the timeout of any proxy (default: "
+             "25)"},
     {.name = "bearer-token",
      .kind = FLAG_TEXT,
      .value = "TOKEN",
@@ -623,7 +623,7 @@ static const struct flag flags[] = {
     {.name = "secret",
      .kind = FLAG_TEXT,
      .value = "SECRET",
-     .help = "without a URL: verify signatures with the publisher's secret, and answer 401 to a "
+     .help = "without a URL: verify signatures with the publisher's secret, and return 401 for a "
              "wrong one"},
     {.name = NULL},
 };
@@ -633,9 +633,9 @@ const struct subcommand command_forward = {
     .summary = "fetch deliveries and pass them to a local service",
     .detail = "It fetches the requests of all publishers whose target is pull://NAME/PATH, where "
               "NAME is the name of its token. It posts each one to URL with PATH appended, and "
-              "brings the answer back. Without a URL it prints them, and answers 200. It needs no "
-              "open port, and reconnects by itself. On SIGINT or SIGTERM it finishes the requests "
-              "that it has.",
+              "reports the response to the node. Without a URL it prints them, and reports 200. It "
+              "needs no open port, and reconnects by itself. On SIGINT or SIGTERM it finishes the "
+              "requests that it has.",
     .arguments = "[URL]",
     .flags = flags,
     .example =

@@ -56,8 +56,8 @@ static const struct flag flags[] = {
 const struct subcommand command_history = {
     .name = "history",
     .summary = "list what has happened in the last 30 days, newest first",
-    .detail = "Topics and publishers that were created, changed, paused or deleted, circuits that "
-              "opened or closed, and leaders.",
+    .detail = "Topics and publishers that were created, changed, paused or deleted, circuit "
+              "breakers that opened or closed, and leaders.",
     .flags = flags,
     .example = "postoffice history --topic orders --type circuit",
     .uses_api = true,

@@ -31,14 +31,15 @@ static const struct flag list_link_flags[] = {
     {.name = "troubled",
      .kind = FLAG_SWITCH,
      .place = PLACE_QUERY,
-     .help = "only those that are silent, or have told of a loss within a week"},
+     .help =
+         "only links that have missed their heartbeats, or reported lost messages within a week"},
     {.include = list_flags},
     {.name = NULL},
 };
 
 static const struct subcommand command_list = {
     .name = "list",
-    .summary = "list the links that lead here, with their last contact",
+    .summary = "list the incoming links, with their last contact",
     .detail = "A site has the name of its token. MARKED counts possible duplicates. LOSS is when "
               "it could not replay all that this centre had lost.",
     .flags = list_link_flags,
@@ -73,7 +74,7 @@ static const struct flag forget_flags[] = {
 
 static const struct subcommand command_forget = {
     .name = "forget",
-    .summary = "forget a site that is closed, so that its silence raises no alert",
+    .summary = "remove a closed site, so that its missing heartbeats raise no alert",
     .detail = "Its messages stay. To keep it from sending, revoke its token.",
     .arguments = "SITE",
     .argument_member = "site",
@@ -88,7 +89,7 @@ static const struct subcommand *const children[] = {&command_list, &command_forg
 
 const struct subcommand command_link = {
     .name = "link",
-    .summary = "list and forget the sites that send to this cluster",
+    .summary = "list and remove the sites that send to this cluster",
     .detail = "A site makes its link with `postoffice publisher create --type postoffice'.",
     .children = children,
 };

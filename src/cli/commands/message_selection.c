@@ -114,7 +114,7 @@ static const struct flag selection_flags[] = {
      .kind = FLAG_TEXT,
      .value = "KEY",
      .place = PLACE_BODY,
-     .help = "their key"},
+     .help = "their ordering key"},
     {.name = "dry-run", .kind = FLAG_SWITCH, .help = "count them, and change nothing"},
     {.name = NULL},
 };
@@ -133,7 +133,7 @@ static int cancel(struct invocation *invocation)
 
 const struct subcommand command_message_cancel = {
     .name = "cancel",
-    .summary = "cancel the scheduled messages of a key",
+    .summary = "cancel the scheduled messages of an ordering key",
     .detail = "No publisher gets them, not even a later one, unless `message retry' names them. "
               "`message discard' cancels one by its id.",
     .flags = selection_flags,
@@ -186,7 +186,7 @@ static const struct flag erase_flags[] = {
 
 const struct subcommand command_message_erase = {
     .name = "erase",
-    .summary = "erase one message, or all messages of a key, for good",
+    .summary = "erase one message, or all of an ordering key, for good",
     .detail = "Without --topic, the key is erased in all topics. The messages are never again "
               "shown, sent or backed up. Their bytes may stay in a member's "
               "files until `postoffice compact'. On a terminal you are asked first.",

@@ -160,9 +160,9 @@ static const struct flag flags[] = {
 const struct subcommand command_publisher_discard = {
     .name = "discard",
     .summary = "discard many undelivered messages of a publisher",
-    .detail = "Their number is shown first, and on a terminal you are asked. A message must match "
-              "all filters; without filters, all undelivered messages are discarded. Messages that "
-              "arrive later or are scheduled are not affected.",
+    .detail = "The number of matching messages is shown first, and on a terminal you are asked. A "
+              "message must match all filters; without filters, all undelivered messages are "
+              "discarded. Messages that arrive later or are scheduled are not affected.",
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice publisher discard 3 --state dead --class timeout",

@@ -95,7 +95,8 @@ static const struct flag create_flags[] = {
      .value = "URL",
      .place = PLACE_BODY,
      .required = true,
-     .help = "the URL, Pub/Sub topic, or URL of another Postoffice's topic that gets the messages"},
+     .help = "where messages go: an http or https URL, pull://TOKEN-NAME/PATH, a Pub/Sub topic, or "
+             "the URL of another Postoffice's topic"},
     {.name = "type",
      .kind = FLAG_CHOICE,
      .value = "http|pubsub|postoffice",
@@ -115,8 +116,8 @@ static const struct flag create_flags[] = {
 const struct subcommand command_publisher_create = {
     .name = "create",
     .summary = "create a publisher",
-    .detail = "It gets every message that its topic still has, unless --from-now is given. If one "
-              "with these options already exists, nothing changes.",
+    .detail = "A publisher (subscription) gets every message that its topic still has, unless "
+              "--from-now is given. If one with these options already exists, nothing changes.",
     .flags = create_flags,
     .example = "postoffice publisher create --topic orders --target https://crm.example.com/hook\n"
                "postoffice publisher create -t orders --target https://crm.example.com/hook "
@@ -191,7 +192,7 @@ static const struct flag change_flags[] = {
      .kind = FLAG_TEXT,
      .value = "URL",
      .place = PLACE_BODY,
-     .help = "the URL or Pub/Sub topic that gets the messages"},
+     .help = "where messages go: a URL, pull://TOKEN-NAME/PATH or a Pub/Sub topic"},
     {.include = publisher_flags},
     {.name = NULL},
 };
@@ -199,8 +200,8 @@ static const struct flag change_flags[] = {
 const struct subcommand command_publisher_change = {
     .name = "change",
     .summary = "change options of a publisher",
-    .detail = "It applies at once, also to waiting messages. An empty value restores the default. "
-              "--header replaces all headers: 'NAME=***' keeps one with its value.",
+    .detail = "The change applies at once, also to waiting messages. An empty value restores the "
+              "default. --header replaces all headers: 'NAME=***' keeps one with its value.",
     .arguments = "ID",
     .flags = change_flags,
     .example = "postoffice publisher change 3 --max-in-flight 64 --filter=",

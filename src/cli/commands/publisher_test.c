@@ -101,10 +101,9 @@ static int run(struct invocation *invocation)
 const struct subcommand command_publisher_test = {
     .name = "test",
     .summary = "send one test message to a publisher's target",
-    .detail = "PAYLOAD is a JSON text (default: {\"test\":true}, for notices with a `text'). It is "
-              "sent now, even while the "
-              "publisher is paused, and is marked as a test. Nothing is stored. The exit status is "
-              "1 if the target did not accept it.",
+    .detail = "PAYLOAD is a JSON text (default: {\"test\":true}, for postoffice.events with a "
+              "`text'). It is sent now, even while the publisher is paused, and is marked as a "
+              "test. Nothing is stored. The exit status is 1 if the target did not accept it.",
     .arguments = "ID [PAYLOAD]",
     .flags = send_message_flags,
     .example = "postoffice publisher test 3\n"

@@ -89,7 +89,7 @@ static const struct flag recover_flags[] = {
 
 const struct subcommand command_recover = {
     .name = "recover",
-    .summary = "continue alone after the loss of a majority",
+    .summary = "recover from a lost quorum: continue as a single node",
     .detail = "Choose the member with the highest last entry (`postoffice check` shows it). As "
               "long as a majority can come back with its own data, start those nodes instead: then "
               "nothing is lost.",

@@ -108,7 +108,7 @@ static const struct flag flags[] = {
      .help = "the new node's directory, missing or empty (required, or POSTOFFICE_DATA_DIR)"},
     {.name = "deliver",
      .kind = FLAG_SWITCH,
-     .help = "the original cluster is gone: leave publishers and recovery as they were"},
+     .help = "the original cluster is gone: leave publishers and origin polling as they were"},
     {.name = "node-id",
      .kind = FLAG_NUMBER,
      .value = "N",
@@ -126,10 +126,10 @@ const struct subcommand command_restore = {
     .summary = "make a new cluster from a backup",
     .detail =
         "Makes the data directory of a cluster that has one node. Others join it as they join any "
-        "cluster. Publishers are paused and recovery from origin hosts is off, because the "
-        "original cluster may still be running; --deliver leaves them as they were. The backup is "
-        "verified before it is put in place; - is standard input. --data-dir, --node-id and "
-        "--raft-advertise are also read from the environment, as `postoffice serve' reads them.",
+        "cluster. Publishers are paused and origin polling is off, because the original cluster "
+        "may still be running; --deliver leaves them as they were. The backup is verified before "
+        "it is put in place; - is standard input. --data-dir, --node-id and --raft-advertise are "
+        "also read from the environment, as `postoffice serve' reads them.",
     .arguments = "FILE",
     .flags = flags,
     .example = "postoffice restore postoffice.backup --data-dir /var/lib/postoffice",

@@ -120,11 +120,11 @@ static const struct flag create_flags[] = {
     {.name = "expires",
      .kind = FLAG_TEXT,
      .value = "WHEN",
-     .help = "after how long it ends, such as 1h or 90d, or when: 2026-01-31T12:00:00Z (default: "
-             "never)"},
+     .help = "after how long the token expires, such as 1h or 90d, or when: 2026-01-31T12:00:00Z "
+             "(default: never)"},
     {.name = "may-cancel",
      .kind = FLAG_SWITCH,
-     .help = "let a token of role publish cancel scheduled messages by their key"},
+     .help = "let a token of role publish cancel scheduled messages by their ordering key"},
     {.name = "quiet", .kind = FLAG_SWITCH, .help = "print the token alone, as a file needs it"},
     {.include = file_flag},
     {.name = NULL},

@@ -172,34 +172,38 @@ static const struct flag topic_flags[] = {
      .kind = FLAG_TEXT,
      .value = "HOST",
      .place = PLACE_BODY,
-     .help = "the application from which recovery fetches messages (default: none)"},
+     .help = "the URL that is polled for messages that an application could not publish (default: "
+             "none)"},
     {.name = "recovery-enabled",
      .kind = FLAG_BOOLEAN,
      .value = "true|false",
      .place = PLACE_BODY,
-     .help = "whether messages are fetched from the origin host (default: false)"},
+     .help = "whether the origin host is polled (default: false)"},
     {.name = "retention-seconds",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
      .place = PLACE_BODY,
-     .help = "how long settled messages are kept (default: the node's --retention)"},
+     .help = "how long messages are kept once all publishers have delivered, discarded or filtered "
+             "them (default: the node's --retention)"},
     {.name = "max-backlog-bytes",
      .kind = FLAG_NUMBER,
      .value = "BYTES",
      .place = PLACE_BODY,
-     .help = "the limit of its stored messages (default: the node's --topic-max-bytes)"},
+     .help = "the topic's quota, which counts delivered messages too (default: the node's "
+             "--topic-max-bytes)"},
     {.name = "when-full",
      .kind = FLAG_CHOICE,
      .value = "forget_settled|drop_oldest|refuse",
      .place = PLACE_BODY,
-     .help = "what makes room near that limit: removing settled messages early, removing "
-             "undelivered ones too, or nothing (default: forget_settled)"},
+     .help = "what is deleted near the quota: settled messages, undelivered messages too, or "
+             "nothing (default: forget_settled)"},
     {.name = "max-publishers",
      .since = 4,
      .kind = FLAG_NUMBER,
      .value = "N",
      .place = PLACE_BODY,
-     .help = "how many publishers it may have (default: 20 for the role subscribe, else no limit)"},
+     .help = "how many publishers the topic may have (default: 20 for the role subscribe, else no "
+             "limit)"},
     {.name = "indexed-field",
      .kind = FLAG_LIST,
      .value = "POINTER",
@@ -235,15 +239,15 @@ static const struct flag topic_flags[] = {
      .kind = FLAG_TEXT,
      .value = "HEADER|POINTER",
      .place = PLACE_BODY,
-     .help = "with --inbox token or hmac: where the id is by which a repetition is known (default: "
-             "none)"},
+     .help = "with --inbox token or hmac: the header or field with the id by which webhooks are "
+             "deduplicated (default: none)"},
     {.name = "inbox-scope",
      .since = 5,
      .kind = FLAG_TEXT,
      .value = "HEADER|POINTER",
      .place = PLACE_BODY,
-     .help = "where senders name themselves, if several use the same ids (default: that of "
-             "CloudEvents or Pub/Sub)"},
+     .help = "the header or field that identifies the sender, if several senders use the same ids "
+             "(default: that of CloudEvents or Pub/Sub)"},
     {.name = "inbox-auth-header",
      .since = 5,
      .kind = FLAG_TEXT,
@@ -274,8 +278,8 @@ static const struct flag topic_flags[] = {
      .kind = FLAG_TEXT,
      .value = "NAME|POINTER",
      .place = PLACE_BODY,
-     .help = "the parameter, header or field that a sender's check of the URL wants back (default: "
-             "none)"},
+     .help =
+         "the parameter, header or field to echo for a sender's URL verification (default: none)"},
     {.name = NULL},
 };
 

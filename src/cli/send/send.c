@@ -242,8 +242,8 @@ static const struct flag send_flags[] = {
      .kind = FLAG_FILE,
      .value = "FILE",
      .help = "publish the JSON of FILE: one or more JSON values over any number of lines; each "
-             "element of a list is a message; - is standard input"},
-    {.name = "whole-lists", .kind = FLAG_SWITCH, .help = "with --file: a list is one message"},
+             "element of an array is a message; - is standard input"},
+    {.name = "whole-lists", .kind = FLAG_SWITCH, .help = "with --file: an array is one message"},
     {.include = send_message_flags},
     {.name = "schedule-at",
      .kind = FLAG_TEXT,
@@ -253,8 +253,8 @@ static const struct flag send_flags[] = {
     {.name = "idempotency-key",
      .kind = FLAG_TEXT,
      .value = "KEY",
-     .help = "requests with the same key within 24 hours are stored once (default: a new key each "
-             "time)"},
+     .help = "requests with the same key are stored once, within the node's --idempotency-window "
+             "(default: a new key each time)"},
     {.name = "resume",
      .kind = FLAG_FILE,
      .value = "FILE",

@@ -8,7 +8,7 @@ export function AfterDiscard() {
     ) : (
         <>
             Do not count on a way back: they are deleted when the topic’s retention ends, and at once if the topic or
-            the disk is short of room, or lately was.
+            the disk is short of space, or lately was.
         </>
     )
 }

@@ -169,7 +169,7 @@ function Running(props: {
                         ? term('It goes on when the publisher is resumed.')
                         : held.state === 'throttled'
                           ? 'The target asked to wait. It goes on by itself.'
-                          : 'The target fails, and its circuit is open. It goes on by itself once a request gets through.'}{' '}
+                          : 'The target fails, and the circuit breaker is open. Delivery resumes by itself once a request gets through.'}{' '}
                     <a href={`publishers/${props.publisher.id}`}>{term('Its publisher')}</a>
                 </p>
             )}

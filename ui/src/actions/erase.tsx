@@ -41,7 +41,7 @@ export function Erase(props: { message: Message; onClose: () => void }) {
             onClose={props.onClose}
         >
             <p>
-                Payload, key, attributes and the targets’ answers are never again shown, sent or backed up. This
+                Payload, key, attributes and the targets’ responses are never again shown, sent or backed up. This
                 can’t be undone.
             </p>
             {found === undefined ? null : (

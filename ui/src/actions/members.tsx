@@ -23,9 +23,9 @@ export function Transfer(props: Props) {
     const [to, setTo] = useState(others[0]?.id ?? 0)
     return (
         <ActionDialog
-            title="Hand leadership over?"
+            title="Transfer leadership?"
             onClose={props.onClose}
-            button={`Hand over to node ${to}`}
+            button={`Transfer to node ${to}`}
             action={async () => {
                 await ask('api/cluster/transfer', { method: 'POST', body: { to } })
                 props.onDone()

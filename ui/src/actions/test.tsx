@@ -66,10 +66,10 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                             {good
                                 ? 'The target accepts requests.'
                                 : publisher.body_format === 'original' && attempt.status !== null
-                                  ? 'A test lacks the sender’s headers and signature, so webhooks may get another answer.'
+                                  ? 'A test lacks the sender’s headers and signature, so webhooks may get a different response.'
                                   : attempt.status === null
                                     ? 'Messages would fail in the same way now.'
-                                    : 'Messages have another payload, so they may get another answer.'}{' '}
+                                    : 'Messages have another payload, so they may get a different response.'}{' '}
                             No message was used for it.
                         </p>
                     </>

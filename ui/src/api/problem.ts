@@ -60,7 +60,7 @@ export function problemOf(status: number, body: string, requestId: string | unde
         // A proxy's page, or the text of a probe.
     }
     const text = /^\s*</.test(body) ? '' : body.trim().slice(0, 300)
-    return new Problem(status, '', text || `The answer was ${status}.`, [], requestId)
+    return new Problem(status, '', text || `The server returned ${status}.`, [], requestId)
 }
 
 /** Makes a Problem of whatever was thrown. */

@@ -84,7 +84,7 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
         text = await answer.text()
     } catch {
         lostSince.value ??= now.value
-        throw new Problem(0, 'no_connection', 'There was no answer.')
+        throw new Problem(0, 'no_connection', 'There was no response.')
     }
     learnTime(answer.headers.get('date'))
     lostSince.value = undefined

@@ -84,7 +84,7 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
                     </span>
                 )}
             </td>
-            <td class="number" data-name="Synced write">
+            <td class="number" data-name="Fsync time">
                 {missing || member.sync_ms == null ? null : duration(member.sync_ms)}
             </td>
             <td class="number" data-name="Uptime">
@@ -147,7 +147,7 @@ function Actions(props: { cluster: Cluster; onChoose: (what: Doing) => void }) {
     const offered: [Doing, string, boolean][] = [
         [
             'transfer',
-            'Hand leadership over…',
+            'Transfer leadership…',
             may('operate') &&
                 cluster.leader !== null &&
                 cluster.members.some(
@@ -218,7 +218,7 @@ export function ClusterPage() {
                                             <th scope="col" class="most">
                                                 Node
                                             </th>
-                                            {['Behind', 'Store', 'Disk', 'Synced write', 'Uptime'].map((name) => (
+                                            {['Behind', 'Store', 'Disk', 'Fsync time', 'Uptime'].map((name) => (
                                                 <th scope="col" class="number" key={name}>
                                                     {name}
                                                 </th>

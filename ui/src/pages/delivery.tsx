@@ -108,7 +108,7 @@ function Tried(props: { attempt: Attempt; before: Attempt | undefined; target: s
                 <span>
                     <b>{what}</b> {words}
                     {attempt.maybe_duplicate ? (
-                        <span class="soft"> marked as a possible duplicate</span>
+                        <span class="soft"> flagged as a possible duplicate</span>
                     ) : null}
                     {attempt.target === undefined || (attempt.target ?? '') === props.target ? null : (
                         <span class="soft">

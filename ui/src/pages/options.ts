@@ -61,23 +61,23 @@ export const publisherOptions: Option[] = [
     },
     {
         name: 'seconds_timeout',
-        label: 'Time-out, seconds',
-        hint: 'For one attempt.',
+        label: 'Timeout, seconds',
+        hint: 'For one request.',
         kind: 'number',
         unit: 'seconds',
         usual: '30',
     },
     {
         name: 'seconds_retry',
-        label: 'First wait after a failure, seconds',
-        hint: 'It doubles with each further one.',
+        label: 'First retry delay, seconds',
+        hint: 'The delay doubles after each failure (exponential backoff).',
         kind: 'number',
         unit: 'seconds',
         usual: '30',
     },
     {
         name: 'retry_max_seconds',
-        label: 'Longest wait, seconds',
+        label: 'Longest retry delay, seconds',
         kind: 'number',
         unit: 'seconds',
         usual: '3600',
@@ -85,14 +85,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'max_attempts',
         label: 'Attempts',
-        hint: 'Then the message is a dead letter.',
+        hint: 'After this many failures a message is a dead letter. Failures do not count while the endpoint is unreachable or the circuit breaker is open.',
         kind: 'number',
         usual: '100',
     },
     {
         name: 'expire_after_seconds',
         label: 'Expires after, seconds',
-        hint: 'Older messages are no longer sent.',
+        hint: 'Older messages become dead letters, even during an outage.',
         kind: 'number',
         unit: 'seconds',
         usual: 'never',
@@ -106,19 +106,19 @@ export const publisherOptions: Option[] = [
     },
     {
         name: 'max_in_flight',
-        label: 'Requests at once',
+        label: 'Concurrent requests',
         kind: 'number',
         usual: '16',
     },
     {
         name: 'rate_limit_per_second',
-        label: 'Requests a second',
+        label: 'Requests per second',
         kind: 'number',
         usual: 'no limit',
     },
     {
         name: 'rate_limit_per_minute',
-        label: 'Requests a minute',
+        label: 'Requests per minute',
         hint: 'Evenly spread.',
         kind: 'number',
         usual: 'no limit',
@@ -126,14 +126,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'success_statuses',
         label: 'Statuses that mean delivered',
-        hint: 'One a line, besides 2xx.',
+        hint: 'One per line, besides 2xx.',
         kind: 'lines',
         example: '302',
     },
     {
         name: 'dead_statuses',
         label: 'Statuses that make a dead letter at once',
-        hint: 'One a line.',
+        hint: 'One per line.',
         kind: 'lines',
         example: '422',
     },
@@ -155,7 +155,7 @@ export const publisherOptions: Option[] = [
     },
     {
         name: 'on_poison',
-        label: 'With an order, when a message fails for good',
+        label: 'With ordered delivery, when a message fails for good',
         kind: 'choice',
         choices: [
             ['dead_letter', 'Go on with the next one'],
@@ -165,10 +165,11 @@ export const publisherOptions: Option[] = [
     {
         name: 'guarantee',
         label: 'When it is not known whether a message arrived',
+        hint: 'For example after a timeout, a 502 or 504, a broken connection or a crash.',
         kind: 'choice',
         choices: [
-            ['at_least_once', 'Send it again, marked as a possible duplicate'],
-            ['at_most_once', 'Ask a person'],
+            ['at_least_once', 'Redeliver it, flagged as a possible duplicate'],
+            ['at_most_once', 'Hold it as ambiguous until a person decides'],
         ],
     },
     {
@@ -222,7 +223,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'headers',
         label: 'Headers',
-        hint: 'One a line, sent with each request. Values are never shown again: *** keeps one.',
+        hint: 'One per line, sent with each request. Values are never shown again: *** keeps one.',
         kind: 'pairs',
         example: 'x-tenant: 7',
     },
@@ -242,7 +243,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'client_certificate',
         label: 'Client certificate',
-        hint: 'For https targets that require a client certificate: PEM, with its chain.',
+        hint: 'For https targets that require a client certificate (mTLS): PEM, with its chain.',
         kind: 'pem',
     },
     {
@@ -336,7 +337,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_secret',
         label: 'Signing secret',
-        hint: 'As the sender has it. It is never shown again; a replaced one holds for 24 hours.',
+        hint: 'As the sender has it. It is never shown again; a replaced secret stays valid for 24 hours.',
         kind: 'password',
         first: true,
         shown: ({ inbox = '' }) => inbox !== '' && inbox !== 'token',
@@ -384,7 +385,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_id',
         label: 'Id of a webhook',
-        hint: 'A header, or a JSON pointer into the body. A repeated id is stored once.',
+        hint: 'A header, or a JSON pointer into the body. Webhooks are deduplicated by this id.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -402,7 +403,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_challenge',
         label: 'Value to send back',
-        hint: 'For a sender that checks the URL: a parameter such as hub.challenge, a header or a JSON pointer.',
+        hint: 'For a sender’s URL verification: a parameter such as hub.challenge, a header or a JSON pointer.',
         kind: 'text',
         usual: 'none',
         shown: ({ inbox = '' }) => inbox !== '',
@@ -410,7 +411,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_headers',
         label: 'Further headers to keep',
-        hint: 'One a line; they become attributes. A final * stands for any rest.',
+        hint: 'One per line; they become attributes. A final * is a wildcard.',
         kind: 'lines',
         example: 'ce-*',
         first: true,
@@ -419,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'Where the program runs that publishes; for fetching, the URL where it lists what it could not publish.',
+        hint: 'For polling: the URL at which your application lists the messages that it could not publish.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -427,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Fetch what could not be published',
-        hint: 'Asks the origin host for such messages every 30 seconds.',
+        hint: 'Polls the origin host for such messages every 30 seconds.',
         kind: 'switch',
         first: true,
     },
@@ -441,7 +442,7 @@ export const topicOptions: Option[] = [
     {
         name: 'max_backlog_bytes',
         label: 'Size limit of stored messages, bytes',
-        hint: 'Messages that do not fit are refused.',
+        hint: 'The quota counts delivered messages too. Publishing returns 507 if a message does not fit.',
         kind: 'number',
         unit: 'bytes',
         usual: 'as the node is set, usually none',
@@ -465,7 +466,7 @@ export const topicOptions: Option[] = [
     {
         name: 'indexed_fields',
         label: 'Indexed fields',
-        hint: 'JSON pointers into payloads, one a line. Searches by them are fast.',
+        hint: 'JSON pointers into payloads, one per line. Searches by them are fast.',
         kind: 'lines',
         example: '/customer/id',
     },

@@ -32,7 +32,7 @@ function Errors(props: { publisher: One }) {
                             <thead>
                                 <tr>
                                     <th scope="col" class="most">
-                                        Answer
+                                        Response
                                     </th>
                                     <th scope="col" class="number">
                                         Attempts

@@ -80,7 +80,7 @@ function typeOf(of: Description, schema: Schema): string {
             .join(' | ')
     }
     const types = [schema.type ?? 'any'].flat().filter((one) => one !== 'null')
-    return types.includes('array') ? `list of ${typeOf(of, schema.items ?? {})}` : types.join(' or ')
+    return types.includes('array') ? `array of ${typeOf(of, schema.items ?? {})}` : types.join(' or ')
 }
 
 function routesOf(of: Description): Route[] {
@@ -156,7 +156,7 @@ function Fields(props: { of: Description; route: Route }) {
                     <th scope="col">In</th>
                     <th scope="col">Type</th>
                     <th scope="col" class="most">
-                        What for
+                        Meaning
                     </th>
                 </tr>
             </thead>
@@ -165,7 +165,7 @@ function Fields(props: { of: Description; route: Route }) {
                     <tr key={`${field.where} ${field.name}`}>
                         <td class="wide">
                             <code>{field.name}</code>
-                            {field.needed ? ' (needed)' : ''}
+                            {field.needed ? ' (required)' : ''}
                         </td>
                         <td>{field.where}</td>
                         <td class="type">{field.type}</td>

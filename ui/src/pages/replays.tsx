@@ -16,7 +16,7 @@ import { place } from '../words/target.ts'
 const limit = 50
 const held: Record<string, string> = {
     paused: 'waits: the publisher is paused',
-    circuit_open: 'waits: the target fails, its circuit is open',
+    circuit_open: 'waits: the target fails, the circuit breaker is open',
     throttled: 'slower: the target asked to wait',
 }
 

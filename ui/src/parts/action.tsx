@@ -43,7 +43,7 @@ export function Trouble(props: { problem: Problem | undefined }) {
     return (
         <p class="trouble" role="alert">
             {problem.unknownOutcome
-                ? 'It is not known whether this was done: there was no answer. Look before you try again.'
+                ? 'It is not known whether this was done: there was no response. Check before you try again.'
                 : problem.lasts
                   ? problem.message
                   : forReader(problem.message)}

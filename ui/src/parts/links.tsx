@@ -14,7 +14,7 @@ function State({ of: state }: { of: Link['state'] }) {
     if (state === 'earlier') return <>Replaced by a newer link</>
     return state === 'silent' ? (
         <>
-            <Mark shape="triangle" tone="bad" /> Silent
+            <Mark shape="triangle" tone="bad" /> Unreachable
         </>
     ) : (
         <>

@@ -97,7 +97,7 @@ function OtherDisks({ of: others }: { of: Trouble[] }) {
     return (
         <li class="soft" data-kind="disk_low">
             <a href="cluster">
-                Room is also short on {others.length === 1 ? 'node' : 'nodes'} {listed(others.map((one) => one.node ?? 0))}.
+                Space is also short on {others.length === 1 ? 'node' : 'nodes'} {listed(others.map((one) => one.node ?? 0))}.
             </a>
         </li>
     )
@@ -139,7 +139,7 @@ export function Troubles({ list }: { list: TroubleList }) {
     const [grave, notes] = [kinds(false), kinds(true)]
     if (list.counts.length === 0 && asked === undefined) return null
     return (
-        <section aria-label="Troubles">
+        <section aria-label="Problems">
             {grave.length === 0 ? null : (
                 <>
                     <div class="head">

@@ -58,7 +58,7 @@ export function explained(
         case 'queued':
             return `It is about to be sent.${ahead}`
         case 'in_flight':
-            return `It is on its way to ${target}: the answer is still to come.`
+            return `It is on its way to ${target}: the response is still to come.`
         case 'filtered':
             return `It was filtered out${details.clause == null ? '' : `: ${details.clause}`}.`
         case 'waiting_for_order':
@@ -77,7 +77,7 @@ export function explained(
         case 'backing_off':
             return `The last attempt had ${said}.${next()}`
         case 'circuit_open':
-            return `${target} ${why.since === null ? 'fails' : `has failed since ${at(why.since)}`}, so that its circuit is open. Once a request gets through, this message follows by itself.${ahead}${next()}`
+            return `${target} ${why.since === null ? 'fails' : `has failed since ${at(why.since)}`}, so the circuit breaker is open. Once a request gets through, this message follows by itself.${ahead}${next()}`
         case 'paused': {
             const who =
                 details.paused_by == null
@@ -87,7 +87,7 @@ export function explained(
             return `${who}${why.since === null ? '' : ` (${at(why.since)})`}${reason}. It goes on when somebody resumes it.`
         }
         case 'absent':
-            return `It waits until ${target} fetches it, and uses no attempts meanwhile.`
+            return `It waits until ${target} fetches it. Waiting does not count as a failed attempt.`
         case 'scheduled':
             return `It is to be sent ${at(message.schedule_at ?? why.next_attempt_at)}.`
         case 'dead':

@@ -9,7 +9,7 @@ const did: Record<Happened['action'], string> = {
     deleted: 'was deleted',
     paused: 'was paused',
     resumed: 'was resumed',
-    opened: 'the circuit opened',
+    opened: 'the circuit breaker opened',
     closed: 'it delivers again',
     elected: 'leads',
 }

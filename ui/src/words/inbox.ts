@@ -6,7 +6,7 @@ export function inboxTrouble(topic: Pick<Topic, 'inbox_requests'>): string | und
     const trouble = topic.inbox_requests?.trouble
     if (trouble == null) return undefined
     const what = trouble === 'too_large' ? 'has refused a webhook for its size' : 'has refused several webhooks'
-    return `Its inbox ${what}. Some senders never repeat one.`
+    return `Its inbox ${what}. Some senders never retry.`
 }
 
 /** Says what a publisher signs. The format `original` passes on the signature of an inbox's sender,

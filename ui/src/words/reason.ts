@@ -41,7 +41,7 @@ const looks: Record<Diagnosis['cause'], [Mark, Tone, word: string]> = {
     retrying: ['dotted', 'hold', 'Retries'],
     slow: ['half', 'hold', 'Behind'],
     ordered: ['half', 'hold', 'Behind'],
-    unanswered: ['half', 'hold', 'No answer yet'],
+    unanswered: ['half', 'hold', 'No response yet'],
     queued: ['half', 'hold', 'Behind'],
     ambiguous: ['diamond', 'hold', 'To be decided'],
     dead: ['square', 'hold', 'Dead letters'],

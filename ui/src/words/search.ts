@@ -49,7 +49,7 @@ export const qualifiers: Record<string, string> = {
     publisher: 'sent by this publisher: its number or a part of its name',
     state: 'with a delivery in this state',
     key: 'with this ordering key',
-    status: 'last answered with this status, such as 503',
+    status: 'last failed with this status, such as 503',
     class: 'last failed like this, such as timeout',
     since: 'received from then on: 17:05, tuesday, 2026-12-15',
     until: 'received until then',

@@ -88,7 +88,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone, leaderless:
         }
     }
     const failed = failures.includes(cause)
-    const opened = cause === 'circuit_open' ? `It has been open since ${since}, and only single attempts are made.` : ''
+    const opened = cause === 'circuit_open' ? `The circuit breaker has been open since ${since}, so only single probes are sent.` : ''
     return {
         ...said,
         text: `${opened} ${waiting(publisher, '')} ${done(diagnosis, now)}`.trim(),

@@ -36,9 +36,9 @@ test('leadership is handed over', async (t) => {
     const next = (leader % 3) + 1
     const page = await visit(t, 'cluster', { as: 'operate', expected: [/status of 503/] })
     await says(page, new RegExp(`Node ${leader} has led.*All 3 nodes take part: one may fail`))
-    await press(page, 'Hand leadership over…')
+    await press(page, 'Transfer leadership…')
     await page.getByRole('radio', { name: `Node ${next}` }).check()
-    await press(page, `Hand over to node ${next}`)
+    await press(page, `Transfer to node ${next}`)
     await says(page, new RegExp(`Node ${next} has led`))
 })
 
@@ -102,7 +102,7 @@ test('a backup is downloaded by an admin', async (t) => {
     assert.match((await download).suggestedFilename(), /^postoffice-.*backup$/)
     assert.equal(await (await download).failure(), null)
     const other = await visit(t, 'cluster', { as: 'operate' })
-    await other.getByRole('button', { name: 'Hand leadership over…' }).waitFor()
+    await other.getByRole('button', { name: 'Transfer leadership…' }).waitFor()
     assert.equal(await other.getByRole('button', { name: /backup|Add|Remove/ }).count(), 0)
 })
 

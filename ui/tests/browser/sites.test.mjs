@@ -16,7 +16,7 @@ test('a link is made in the form, and the centre names its site', async (t) => {
     await form.getByLabel('Sends to').selectOption('postoffice')
     await form.getByLabel('Target', { exact: true }).fill(`${centre}/api/topics/sales`)
     assert.ok(await form.getByLabel('Bearer token').isVisible())
-    assert.equal(await form.getByLabel('Requests at once').count(), 0)
+    assert.equal(await form.getByLabel('Concurrent requests').count(), 0)
     await press(form, 'Create publisher')
 
     assert.equal(await post(`${site}/api/topics`, { name: 'refunds' }), 201)

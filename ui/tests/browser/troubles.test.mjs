@@ -22,7 +22,7 @@ test('the page has each trouble of the list, and is healthy without them', async
         assert.equal(list.data.map((one) => one.kind).join(), 'dropped,topic_full,publisher_paused,no_publisher')
         return list
     })
-    await page.locator('.health', { hasText: `Topic drops: ${data[0].text} And 2 more troubles` }).waitFor()
+    await page.locator('.health', { hasText: `Topic drops: ${data[0].text} And 2 more problems` }).waitFor()
     for (const { kind, text } of data.slice(0, 2)) {
         await page.locator(`[data-kind=${kind}]`, { hasText: text }).getByRole('link').waitFor()
     }
@@ -71,7 +71,7 @@ test('three broken services are named on the first screen, and each is helped in
     for (const host of hosts) await items.filter({ hasText: new RegExp(`${host}: .* 10 publishers, 10 `) }).waitFor()
     const kinds = await items.evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom <= 720 && one.dataset.kind))
     assert.deepEqual(kinds, ['publisher_stuck', 'publisher_stuck', 'dead_letters'])
-    await says(page, 'And 2 more troubles')
+    await says(page, 'And 2 more problems')
 
     const confirm = async (title, button) => {
         await press(page.getByRole('dialog', { name: title }), button)
