@@ -30,7 +30,7 @@ def why_not():
 
 
 def quick_start():
-    """README's commands: clone and run, receiver, first message."""
+    """README's commands: run and test, receiver, first message."""
     text = (ROOT / "README.md").read_text().partition("## Quick start")[2]
     return re.findall("```sh\n(.*?)```", text, re.DOTALL)[:3]
 

@@ -515,7 +515,7 @@ def test_unfinished_header_blocks_of_no_request_count_as_memory(start, authority
 
 @release_only
 def test_a_connection_without_a_token_takes_bounded_memory(start, authority):
-    """The figure of docs/security.md."""
+    """The figure of docs/limits.md."""
     node = start("--max-body-bytes=16MiB")
 
     def peak():

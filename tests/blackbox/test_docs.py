@@ -1,7 +1,7 @@
 """Every command of README.md and the pages under docs, as it stands there.
 
 Only what a person has to fill in is replaced. Commands that need other programs meet the real ones
-in slower tests, which `ELSEWHERE` names."""
+in slower tests, which `ELSEWHERE` names. A `_recipe` is run by test_docs_recipes.py."""
 
 import json
 import re
@@ -26,11 +26,8 @@ pytestmark = [
 ELSEWHERE = {
     "docs/kubernetes.md": "tests/kubernetes/test_life.py",
     "docs/migrate.md": "tests/blackbox/test_docs_programs.py",
-    "docs/outbox.md": "tests/blackbox/test_docs_programs.py",
-    "docs/recipes.md": "tests/blackbox/test_docs_recipes.py",
     "docs/upgrade.md": "tests/blackbox/test_docs_recipes.py",
     "docs/pull.md": "tests/blackbox/test_docs_output.py",
-    "docs/promises.md": "tests/blackbox/test_docs_programs.py",
 }
 EMULATOR = """import http.server as h
 class R(h.BaseHTTPRequestHandler):
@@ -92,11 +89,34 @@ def test_settings_are_those_of_the_help():
     subprocess.run([ROOT / "scripts/settings-page", "--check", BINARY], check=True)
 
 
-def test_promises_name_tests_and_rules_that_exist():
-    text = (ROOT / "docs/promises.md").read_text()
+def test_pages_that_releases_name_keep_their_subjects():
+    """Released programs, alert rules, charts and scripts send their users to these pages."""
+    subjects = {
+        "benchmarks": "scripts/bench",
+        "delivery": "## What each response does",
+        "install": "## Archive",
+        "kubernetes": "## Helm",
+        "monitoring": "## Alerts",
+        "operations": "(monitoring.md#alerts)",  # The alert rules of 0.1.0.
+        "production": "- [ ] ",
+        "recovery": "origin host",
+        "settings": "--listen",
+    }
+    for page, subject in subjects.items():
+        assert subject in (ROOT / f"docs/{page}.md").read_text(), page
+
+
+def test_the_readme_lists_every_page():
+    contents = (ROOT / "README.md").read_text().partition("## Documentation")[2]
+    pages = [page.name for page in (ROOT / "docs").glob("*.md")]
+    assert [name for name in pages if f"(docs/{name})" not in contents] == []
+
+
+def test_guarantees_name_tests_and_mutants_that_exist():
+    text = (ROOT / "tests/README.md").read_text().partition("## Guarantees")[2].partition("\n#")[0]
     for name in re.findall(r"`(test_\w+\.py)`", text):
         assert (ROOT / "tests/blackbox" / name).exists()
-    rules = re.findall("`(.*?)`", "".join(re.findall("Rules?: .*", text)))
+    rules = re.findall("`(.*?)`", "".join(re.findall(r"[^|\n]*\|$", text, re.M)))
     assert len(rules) > 5
     for rule in rules:
         assert rule in (ROOT / "tests/CMakeLists.txt").read_text()
@@ -143,14 +163,16 @@ def test_log_lines_that_are_quoted_exist():
 # ---- README.md ----
 
 
-def test_readme(machine, tmp_path_factory):
-    clone, receive, first, why, http, _, cluster, numbers, kill = blocks("README.md")
+def test_readme_and_the_failover_of_the_tutorial(machine, tmp_path_factory):
+    both, receive, first = blocks("README.md")
+    start, _ = both.splitlines()  # test_fresh_machine.py runs the second command.
+    why, cluster, numbers, kill, _ = blocks("docs/tutorial.md")
     repository = tmp_path_factory.mktemp("repository") / "git"
     subprocess.run(["git", "clone", "-q", "--bare", ROOT, repository], check=True)
     shutil.copytree(repository, machine.home / "git")
-    machine.run("git config --global safe.directory '*'")
+    machine.run("git config --global safe.directory '*'; git clone git postoffice")
     run = "POSTOFFICE_BINARY=/usr/bin/postoffice scripts/run"
-    alone, _ = machine.start(replace(clone, REPOSITORY="git", **{"scripts/run": run}))
+    alone, _ = machine.start("cd postoffice; " + replace(start, **{"scripts/run": run}))
     wait_ready(machine)
     there = "cd postoffice; mkdir -p build; ln -sf /usr/bin/postoffice build;"
     listens = "until curl -s -o /dev/null 127.0.0.1:8000; do sleep 0.1; done"
@@ -162,7 +184,6 @@ def test_readme(machine, tmp_path_factory):
     machine.end(receiver)
     machine.run(there + why)
     wait_until(lambda: "connect" in machine.run(there + why.partition("\n")[2]), "it says why")
-    machine.run(there + http)
     machine.end(alone)
 
     _, told = machine.start(f"cd postoffice; {replace(cluster, **{'scripts/run': run})}")
@@ -186,16 +207,67 @@ def test_readme(machine, tmp_path_factory):
 # ---- A single node ----
 
 
-def test_api(node):
-    repeated, batch = blocks("docs/api.md")
+def test_publish(node):
+    # test_docs_programs.py runs the sample client and the outbox.
+    single, repeated, _, bulk, batch, _ = blocks("docs/publish.md")
+    assert '{"id":1,"public_id":"msg_' in node.run(single)
     assert len(set(re.findall(r"msg_\w+", node.run(repeated + repeated)))) == 1
+    assert '{"result":[3,4]}' in node.run(bulk)
     assert node.run(batch).count("public_id") == 2
+
+
+def publisher(node):
+    return json.loads(node.run("postoffice publisher show 1 --json"))["data"]
+
+
+def test_the_guides_set_the_options_that_they_describe(node):
+    secret, _recipe = blocks("docs/receive.md")
+    assert "whsec_" in node.run(secret)
+    node.run("".join(blocks("docs/delivery.md")))
+    options = publisher(node)
+    assert options["dead_statuses"] == [400, 422] and options["rate_limit_per_second"] == 25
+    assert options["expire_after_seconds"] == 3 * 86400
+
+
+def test_ordering(node):
+    ordered, narrow, schedule, cancel = blocks("docs/ordering.md")
+    node.run(ordered)
+    wait_until(lambda: publisher(node)["delivered"] == 2, "both arrive")
+    send = """postoffice send -t orders -a type=order.paid '{"customer": {"id": %d}}'\n"""
+    node.run(narrow + send % 0 + send % 7)
+    expected = {"delivered": 3, "filtered": 1}
+    wait_until(lambda: expected.items() <= publisher(node).items(), "the filter selects one")
+    message = node.run(schedule).strip()
+    assert '"cancelled":true' in node.run(f"{cancel}postoffice message show {message} --json")
+
+
+def test_replays(node):
+    def make_dead_letter():
+        node.run("postoffice publisher change 1 --target http://127.0.0.1:8001/ --dead-status 400")
+        node.run("postoffice send -t orders 1")
+        wait_until(lambda: publisher(node)["dead"] == 1, "it is a dead letter")
+        node.run("postoffice publisher change 1 --target http://127.0.0.1:8000/")
+
+    dead, since, filtered, discard = blocks("docs/replays.md")
+    _, heard = node.start("postoffice listen 8001 --status 400")
+    wait_until(lambda: "listening" in heard(), "the receiver is up")
+    make_dead_letter()
+    node.run(dead)
+    wait_until(lambda: publisher(node)["delivered"] == 1, "it is replayed")
+    make_dead_letter()
+    node.run(discard + filtered)
+    wait_until(lambda: publisher(node)["discarded"] == 1, "it is discarded")
+    node.run(since)
+    wait_until(lambda: publisher(node)["delivered"] == 2, "a replay by time takes every state")
+
+
+def test_api(node):
     _, told = node.start(re.search("`(curl -N .*?)`", (ROOT / "docs/api.md").read_text())[1])
     wait_until(lambda: "event: " in told(), "an event comes")
 
 
 def test_inbox(machine):
-    create, play, refusals, tokens = blocks("docs/inbox.md")
+    create, play, tokens, refusals = blocks("docs/inbox.md")
     (proxy,) = blocks("docs/inbox.md", "nginx")
     machine.start("postoffice serve")
     _, received = machine.start("postoffice listen")
@@ -228,7 +300,8 @@ def test_inbox(machine):
 
 
 def test_cli(node):
-    settings, names, hosts, send, definitions = blocks("docs/cli.md")
+    settings, names, hosts, send = blocks("docs/cli.md")
+    (definitions,) = blocks("docs/definitions.md")
     (node.home / "ca.pem").touch()
     (node.home / "orders.json").write_text('{\n  "number": 7\n}')
     (node.home / "payloads.ndjson").write_text("1\n2\n")
@@ -244,7 +317,7 @@ def test_cli(node):
 
 
 def test_monitoring(node):
-    (notices,) = blocks("docs/monitoring.md")
+    notices, _recipe = blocks("docs/monitoring.md")
     node.run(notices + "postoffice publisher pause 1")
     find = "postoffice search --topic postoffice.events --state delivered --json"
     wait_until(lambda: "publisher.paused" in node.run(find), "the notice is delivered")
@@ -299,8 +372,8 @@ def test_customers(machine):
     assert '"token":"po_' in machine.run(as_admin + portal)
 
 
-def test_delivery(machine):
-    credentials, proxy = blocks("docs/targets.md")
+def test_targets(machine):
+    credentials, _recipe, _recipe, proxy = blocks("docs/targets.md")
     issue(machine, "shop.example", "shop.pem", "shop.key")
     (machine.home / "shop.secret").write_text("a secret\n")
     first, _ = machine.start("postoffice serve")
@@ -373,7 +446,7 @@ def test_the_services_of_compose_deliver_the_first_message(machine):
 def test_operations(machine):
     # test_package.py, test_release.py and test_fresh_machine.py run the other blocks.
     (docker,) = (each for each in blocks("docs/install.md") if each.startswith("docker"))
-    backup, restore, compact = blocks("docs/operations.md")
+    retention, quota, backup, restore, compact = blocks("docs/operations.md")
     # Runs the program as the image would, with its volume at /data.
     machine.stand_in(
         "docker",
@@ -391,7 +464,8 @@ def test_operations(machine):
     machine.run("mkdir -p /data; touch Dockerfile")
     token = re.search(r"po_\S+", machine.run(docker))[0]
     wait_ready(machine)
-    machine.run(f"export POSTOFFICE_TOKEN={token}\n{backup}")
+    create = f"export POSTOFFICE_TOKEN={token}\npostoffice topic create orders\n"
+    machine.run(create + retention + quota + backup)
     machine.run("pkill postoffice; while pgrep postoffice; do sleep 0.1; done")
     offline, serve = restore.splitlines()
     machine.run(offline)
@@ -404,7 +478,7 @@ def test_operations(machine):
 
 
 def test_cluster(machine):
-    secret, serve, recover, encrypt = blocks("docs/cluster.md")
+    secret, serve, recover, encrypt, *_recipe = blocks("docs/cluster.md")
     machine.run(secret)
     nodes = []
     for number in (1, 2, 3):

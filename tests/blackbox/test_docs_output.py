@@ -68,15 +68,15 @@ def test_the_tutorial_shows_the_real_output(machine):
 
 def test_the_request_that_a_target_gets_is_as_shown(node, new_receiver):
     def lines(text):
-        return sorted(re.sub(r"\d{4,}", "N", steady(text)).lower().splitlines())
+        return sorted(re.sub(r"\d{4,}", "N", steady(text)).splitlines())
 
-    head, body = blocks("docs/delivery.md", "http")[0].split("\n\n")
+    head, body = blocks("docs/receive.md", "http")[0].split("\n\n")
     receiver = new_receiver(ok)
     node.topic()
     node.publisher(receiver.url)
     node.post("/api/messages", '{"topic": "orders", "payload": %s}' % body.strip())
     (got,) = wait_until(lambda: receiver.requests, "it arrives")
-    headers = "".join(f"\n{name}: {value}" for name, value in got.headers.items())
+    headers = "".join(f"\n{name.lower()}: {value}" for name, value in got.headers.items())
     assert lines(f"POST {got.path} HTTP/1.1{headers}") == lines(head)
     assert got.body.decode() == body.strip()
 

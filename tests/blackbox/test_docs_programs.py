@@ -57,7 +57,7 @@ def test_migrate(machine):
 
 
 def test_the_outbox_is_relayed_once(machine):
-    publish, outbox = blocks("docs/outbox.md")
+    _, _, publish, _, _, outbox = blocks("docs/publish.md")
     shutil.copytree(ROOT / "docs/senders", machine.home / "docs/senders")
     machine.run(
         "cd /tmp; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; mkdir -m 777 sockets;"
@@ -138,7 +138,8 @@ def test_prometheus_finds_nodes_with_tokens_up(machine):
 
 
 def test_a_rule_that_is_switched_off_fails():
-    passes, fails = blocks("docs/promises.md")[0].splitlines()
+    (both,) = (each for each in blocks("tests/README.md") if "--mutant acknowledge-early" in each)
+    passes, fails = both.splitlines()
     subprocess.run(passes, shell=True, cwd=ROOT, check=True)
     done = subprocess.run(fails, shell=True, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "--trace" in done.stdout + done.stderr

@@ -1,4 +1,4 @@
-"""The recipes of docs/recipes.md work as they stand, with the checklist's TLS and tokens."""
+"""The manual's longer recipes work as they stand, with the checklist's TLS and tokens."""
 
 import json
 import re
@@ -75,7 +75,7 @@ def received(machine):
 
 def test_a_chat_gets_the_text_of_a_notice(shell, received):
     told = shell(
-        replace(blocks("docs/recipes.md")[0], CHAT_URL="http://127.0.0.1:8000/hooks/hidden")
+        replace(blocks("docs/monitoring.md")[1], CHAT_URL="http://127.0.0.1:8000/hooks/hidden")
         + "postoffice topic create orders;"
         "postoffice publisher create -t orders --target http://127.0.0.1:8000/;"
         "postoffice publisher pause 2; postoffice publisher list"
@@ -86,7 +86,8 @@ def test_a_chat_gets_the_text_of_a_notice(shell, received):
 
 
 def test_the_recipes_for_receivers_make_their_publishers(machine, shell, received):
-    chat, own, cloud_run = blocks("docs/recipes.md")[1:4]
+    _, chat = blocks("docs/receive.md")
+    _, cloud_run, own, _ = blocks("docs/targets.md")
     shell(f"postoffice topic create orders; cp {CA} erp.pem")
     shell(replace(chat, CHAT_URL="http://127.0.0.1:8000/hooks/hidden"))
     assert received()[0].body == b'{"text": "Order 7 is paid", "total": 9.90}'
@@ -98,14 +99,15 @@ def test_the_recipes_for_receivers_make_their_publishers(machine, shell, receive
 
 
 def test_the_commands_of_timer_cron_job_and_upgrade_reach_the_node(machine, token, shell):
-    settings, service, _ = blocks("docs/recipes.md", "ini")
+    shell("postoffice topic create orders")  # A new node is ready before it has a state to back up.
+    settings, service, _ = blocks("docs/operations.md", "ini")
     (machine.home / "backup.env").write_text(replace(settings, **{"...": token}))
     machine.run("mkdir kept /backups; cd kept; touch -d '8 days ago' old.backup; touch new.backup")
     for command in re.findall("^ExecStart=(.*)", service, re.M):
         machine.run(f"set -a; . ./backup.env; cd kept; set -f; {command.replace('$$', '$')}")
     assert re.fullmatch(r"[\d-]{10}\.backup\nnew.backup\n", machine.run("ls kept"))
 
-    job = yaml.safe_load(blocks("docs/recipes.md", "yaml")[0])["spec"]["jobTemplate"]
+    job = yaml.safe_load(blocks("docs/operations.md", "yaml")[0])["spec"]["jobTemplate"]
     (container,) = job["spec"]["template"]["spec"]["containers"]
     settings = " ".join(f"{each['name']}={each.get('value', token)}" for each in container["env"])
     arguments = " ".join(container["args"]).replace("$(POD_NAME)", "a")
@@ -132,7 +134,7 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
     def got(path):
         return sorted(int(each.body) for each in received() if each.path == path)
 
-    *_, close, restore, take_over, delete = blocks("docs/recipes.md")
+    close, restore, take_over, delete = blocks("docs/cluster.md")[4:]
     create = "postoffice publisher create --seconds-retry 1 --target http://127.0.0.1:8000"
     shell(
         f"""postoffice topic create orders --max-backlog-bytes 10000000
@@ -183,7 +185,7 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
 
 
 def test_a_proxy_adds_the_token_for_those_who_are_signed_in(machine, token):
-    (locations,) = blocks("docs/recipes.md", "nginx")
+    (locations,) = blocks("docs/security.md", "nginx")
     (machine.home / "nginx.conf").write_text(
         "daemon off; events {} http { server { listen 127.0.0.1:8080 ssl;"
         f"ssl_certificate {CA}; ssl_certificate_key key.pem;"

@@ -33,11 +33,12 @@ def test_both_commands_pass(version, user, tmp_path, request):
         machine.user = user
     sources_before = machine.run("cat /etc/apt/sources.list; ls /etc/apt/sources.list.d")
 
+    run, test = quick_start()[0].splitlines()
     with timed("from git clone to the first message"):
-        start = quick_start()[0].replace("REPOSITORY", "file:///srv/git")
+        start = f"git clone file:///srv/git postoffice; cd postoffice; {run}"
         machine.first_message(start, folder="postoffice")
     with timed("scripts/test"):
-        print(machine.run("cd postoffice; scripts/test")[-1200:])
+        print(machine.run(f"cd postoffice; {test}")[-1200:])
     assert machine.run("cat /etc/apt/sources.list; ls /etc/apt/sources.list.d") == sources_before
     assert machine.run("git -C postoffice status --short") == ""
 
