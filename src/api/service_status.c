@@ -49,11 +49,14 @@ static bool leader_is_writable(struct service *service, uint32_t leader_id, cons
 }
 
 /* Returns whether this node is up to date. A leader is, once it accepts commands; a follower, once
- * it has applied what the leader had at its last report. */
+ * it has applied what the leader had at its last report. In a new cluster both wait for its first
+ * command. */
 static bool has_caught_up(const struct service *service, const struct cluster_status *cluster)
 {
     const struct peer_report *leader =
         peers_find(gateway_peers(service->parts.gateway), cluster->leader_id);
+    if (catalog_identity(service->parts.catalog)->id_spaces.count == 0)
+        return false;
     if (cluster->leading)
         return proposer_check(service->parts.proposer, 0) != ERR_NOT_LEADER;
     return peer_report_is_fresh(leader, clock_ms()) &&

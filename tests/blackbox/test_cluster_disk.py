@@ -112,6 +112,17 @@ def settle(cluster, receiver, writers, doubts):
     cluster.wait_agreement()
 
 
+def test_a_new_node_is_ready_only_when_it_has_its_state(shim, tmp_path, request):
+    node = FaultyNode(tmp_path / "faults", shim)
+    request.addfinalizer(node.remove)
+    request.addfinalizer(node.close)
+    node.segment_bytes = "256KiB"  # Each write that prepares it is slow too.
+    node.strike("slow", "/data/log/")
+    node.start(wait=False)
+    wait_until(lambda: any(node.ready() for _ in range(200)), "the node is ready")
+    assert node.request("GET", "/api/backup").status == 200
+
+
 LOG_HANGS = "a write to the log is stalled; transferring leadership"
 STORE_HANGS = "the store is stalled; transferring leadership"
 
