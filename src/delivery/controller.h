@@ -32,7 +32,7 @@ struct controller {
     struct window window;
     uint64_t success_ms;  /* When the last one ended, ... */
     uint64_t taken_ms;    /* ... and when it was sent; 0: there was none. */
-    uint64_t relented_ms; /* The last success of a message that had been refused. */
+    uint64_t relented_ms; /* The latest refusal of a message that was then taken. */
     bool last_succeeded;  /* The last result. */
     enum verdict verdict; /* Of the last request, ... */
     bool is_held;         /* ... whether it is one more refusal in a row, ... */
