@@ -13,11 +13,3 @@ uint64_t backoff_ms(uint32_t retry_seconds, uint32_t retry_seconds_max, uint32_t
     wait = wait - spread / 2 + (spread == 0 ? 0 : random % (spread + 1));
     return wait == 0 ? 1 : wait;
 }
-
-uint64_t random_next(uint64_t *state)
-{
-    *state ^= *state >> 12;
-    *state ^= *state << 25;
-    *state ^= *state >> 27;
-    return *state * 2685821657736338717u;
-}

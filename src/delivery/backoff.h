@@ -7,7 +7,7 @@
 #ifndef POSTOFFICE_DELIVERY_BACKOFF_H
 #define POSTOFFICE_DELIVERY_BACKOFF_H
 
-#include <stdint.h>
+#include "base/jitter.h"
 
 /* Returns milliseconds, at least 1, after so many attempts (from 1). `random` is any number; equal
  * numbers give equal results. */
@@ -19,9 +19,5 @@ static inline uint64_t backoff_ms_max(uint32_t retry_seconds_max)
 {
     return (uint64_t)retry_seconds_max * 1100u + 1;
 }
-
-/* Returns the next number of a xorshift64* sequence, which is not for secrets. Expects a state
- * other than 0. */
-uint64_t random_next(uint64_t *state);
 
 #endif

@@ -10,10 +10,7 @@ void parked_cache_add(struct parked_cache *cache, const struct prefetched *messa
     if (cache->count == BOUND_PARKED_CACHE_MESSAGES ||
         cache->bytes + size > BOUND_PARKED_CACHE_BYTES)
         return;
-    if (cache->count == cache->capacity) {
-        cache->capacity = cache->capacity == 0 ? 16 : cache->capacity * 2;
-        cache->array = memory_resize(cache->array, cache->capacity * sizeof *cache->array);
-    }
+    cache->array = memory_grow(cache->array, &cache->capacity, cache->count, sizeof *cache->array);
     shared_message_ref(message->shared);
     cache->array[cache->count++] = *message;
     cache->bytes += size;
