@@ -204,7 +204,7 @@ struct pipeline {
         bool sweeps;       /* In this step only expired messages move. */
         bool more;         /* The last grant had such, so many are read at once. */
     } expiry;
-    bool new_first;             /* New messages go before messages that have failed, this time. */
+    uint32_t passed;            /* New messages that were opened since the last retry. */
     uint64_t key_wait_until_ms; /* A new message waits for its key; 0: none. */
 
     struct delivery_metrics *metrics; /* Allocated with the first slot. */

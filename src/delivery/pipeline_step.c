@@ -255,6 +255,7 @@ uint32_t pipeline_propose_due(struct pipeline *pipeline, uint32_t most, uint64_t
     effects->intent_count = count;
     pending_begin(&retries->intent);
     retries->intent_count = count;
+    pipeline->passed = 0;
     return count;
 }
 
@@ -265,7 +266,18 @@ static uint32_t propose_new(struct pipeline *pipeline, uint32_t most, uint64_t n
     uint32_t before = pipeline->slots.window;
     unpark_step(pipeline, most, now_ms, effects);
     pipeline_grant(pipeline, most - (pipeline->slots.window - before), now_ms, effects);
+    pipeline->passed += pipeline->slots.window - before;
     return pipeline->slots.window - before;
+}
+
+/* Returns how many new messages have a turn for each retry: a window, while retries fill half of it. */
+static uint32_t turns_of_new(const struct pipeline *pipeline)
+{
+    const struct slot *slot;
+    uint32_t retries = 0;
+    for (uint32_t at = 0; (slot = slots_next(&pipeline->slots, SLOT_SENDING, &at)) != NULL;)
+        retries += slot->past.tried_ms != 0;
+    return 2 * retries >= pipeline_window(pipeline) ? pipeline_window(pipeline) : 1;
 }
 
 /* Retries go first. They take turns with new messages while the target refuses, and if they may
@@ -277,9 +289,7 @@ static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t n
     const struct prefetched *first = due->count > 0 ? prefetch_queue_at(due, 0) : NULL;
     bool takes_turns = first != NULL && (first->past.failed || first->past.holds > 1 ||
                                          pace_backs_off(&pipeline->controller.pace));
-    bool new_first = takes_turns && pipeline->new_first;
-    if (most > 0 && !pipeline->feed.grant_waits)
-        pipeline->new_first = takes_turns && !new_first;
+    bool new_first = takes_turns && most > 0 && pipeline->passed < turns_of_new(pipeline);
     if (new_first)
         most -= propose_new(pipeline, most, now_ms, effects);
     most -= pipeline_propose_due(pipeline, most, now_ms, effects);
