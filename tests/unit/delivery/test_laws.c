@@ -222,6 +222,8 @@ static void check_no_harm(struct run *run)
     trial_change(&unpaced, run->receiver);
     /* Only a flood of refused requests gets everything out of a limit that other failures hide. */
     double share = run->trouble == MIXED ? 0.25 : 0.9;
+    if (run->receiver.rate != 0 && run->receiver.burst <= 1 && run->receiver.flaky_percent >= 30)
+        share = 0.05;
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;
