@@ -15,6 +15,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -418,13 +419,24 @@ static uint64_t probe_ms(const struct traffic *traffic, uint32_t index)
            (attempt.status == 0 || attempt_means(&attempt, MEANS_DOWN) ? SECOND_MS : 50);
 }
 
+/* Returns how long the eight retries of a refusal that use no attempt keep the window busy. That is
+ * longer than a probe only in a window of less than eight. */
+static uint64_t free_retries_ms(const struct run *run, const struct traffic *traffic,
+                                uint32_t index)
+{
+    struct attempt attempt = traffic_answer(traffic, index, 0).attempt;
+    return attempt_means(&attempt, MEANS_REFUSED)
+               ? 8 * attempt.duration_ms / run->options.max_in_flight
+               : 0;
+}
+
 static void check_arrivals(struct run *run, const struct traffic *traffic)
 {
     uint64_t allowed_ms = MINUTE_MS;
     for (uint32_t i = 0; i < traffic->count && run->broken == 0; i++) {
         const struct traffic_message *message = &traffic->messages[i];
         if (message->status != 200) {
-            allowed_ms += probe_ms(traffic, i);
+            allowed_ms += MAX(probe_ms(traffic, i), free_retries_ms(run, traffic, i));
             run->receiver.rejection = message->status;
         }
         if (message->plain_ms == 0)
