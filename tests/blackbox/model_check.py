@@ -61,6 +61,8 @@ class Checker:
         rows = {row["id"]: row for row in rows}
         expect(not any(row["in_flight"] for row in rows.values()), "requests are in flight")
         listed = {each["id"]: each for each in self.site.search(f"topic={self.name}")}
+        # An old count with a new state would pass for a replay that has not sent the message.
+        expect(got == {each: self._accepted(each) for each in self.targets}, "messages arrive")
         strangers = listed.keys() - {each.id for each in self.topic.messages}
         assert not strangers, f"the messages {strangers} should not be there"
         seen = {}
