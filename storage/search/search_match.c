@@ -63,7 +63,7 @@ bool search_matches(struct search *search, const struct message *message)
         if (query->terms[i].kind == SEARCH_ATTRIBUTE &&
             !has_attribute(message->attributes, &query->terms[i]))
             return false;
-    if (!payload_has_text(message->payload, query->text, &search->readable))
+    if (!payload_has_piece(message->payload, query->text, &search->readable))
         return false;
     for (uint32_t i = 0; i < query->term_count; i++)
         if (query->terms[i].kind == SEARCH_FIELD &&

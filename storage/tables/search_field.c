@@ -70,20 +70,62 @@ static void add_compact(struct encoder *out, struct slice json, bool in_string)
     out->length -= json.length - length;
 }
 
-/* Returns whether the text has punctuation, and the payload all of its words. Few payloads pass. */
-static bool may_hold_piece(struct slice payload, struct slice text)
+/* Returns the longest part of the text without punctuation and white space, or else its first mark. */
+static struct slice longest_word(struct slice text)
 {
-    bool has_punctuation = false;
-    for (size_t i = 0; i < text.length; i++)
-        has_punctuation |= is_mark(text.data[i]);
-    for (size_t from = 0, i = 0; has_punctuation && i <= text.length; i++) {
+    struct slice word = slice_of(text.data, 0);
+    for (size_t from = 0, i = 0; i <= text.length; i++) {
         if (i < text.length && !is_mark(text.data[i]) && !is_white(text.data[i]))
             continue;
-        if (i > from && !holds(payload, slice_of(text.data + from, i - from)))
-            return false;
+        if (i - from > word.length)
+            word = slice_of(text.data + from, i - from);
+        else if (word.length == 0 && i < text.length && is_mark(text.data[i]))
+            word = slice_of(text.data + i, 1);
         from = i + 1;
     }
-    return has_punctuation;
+    return word;
+}
+
+/* Compares from these offsets to one end of the text, without white space. `step` is 1, or SIZE_MAX
+ * to go back. */
+static bool goes_on(struct slice payload, size_t at, struct slice text, size_t i, size_t step,
+                    size_t *work)
+{
+    for (; i < text.length; ++*work) {
+        if (is_white(text.data[i])) {
+            i += step;
+            continue;
+        }
+        if (at >= payload.length)
+            return false;
+        if (payload.data[at] == text.data[i])
+            i += step;
+        else if (!is_white(payload.data[at]))
+            return false;
+        at += step;
+    }
+    return true;
+}
+
+/* Returns false if the payload lacks the text even without any white space. It gives up where that
+ * would take longer than the full comparison. */
+static bool may_hold_piece(struct slice payload, struct slice text)
+{
+    struct slice word = longest_word(text);
+    size_t offset = (size_t)(word.data - text.data), work = 0;
+    for (size_t at = 0; at < payload.length; at++) {
+        const uint8_t *found =
+            memmem(payload.data + at, payload.length - at, word.data, word.length);
+        if (found == NULL)
+            return false;
+        at = (size_t)(found - payload.data);
+        work += word.length;
+        if (work > 2 * payload.length ||
+            (goes_on(payload, at + word.length, text, offset + word.length, 1, &work) &&
+             goes_on(payload, at - 1, text, offset - 1, SIZE_MAX, &work)))
+            return true;
+    }
+    return false;
 }
 
 /* The piece may begin within a string or outside. */
@@ -105,17 +147,31 @@ static bool holds_piece(struct slice payload, struct slice text, struct encoder 
     return found;
 }
 
+/* Tests the payload as published, and then with its escapes decoded. */
+static bool in_either_form(bool (*test)(struct slice, struct slice), struct slice payload,
+                           struct slice text, struct encoder *readable)
+{
+    if (text.length == 0 || test(payload, text))
+        return true;
+    if (!holds(payload, slice_text("\\")))
+        return false;
+    readable->length = 0;
+    json_unescape(payload, readable);
+    return test(encoder_slice(readable), text);
+}
+
 bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable)
 {
-    if (text.length == 0 || holds(payload, text))
-        return true;
-    bool may_hold = may_hold_piece(payload, text);
-    if (holds(payload, slice_text("\\"))) {
-        readable->length = 0;
-        json_unescape(payload, readable);
-        if (holds(encoder_slice(readable), text))
-            return true;
-        may_hold = may_hold || may_hold_piece(encoder_slice(readable), text);
-    }
-    return may_hold && holds_piece(payload, text, readable);
+    return in_either_form(holds, payload, text, readable);
+}
+
+bool payload_has_piece(struct slice payload, struct slice text, struct encoder *readable)
+{
+    bool has_punctuation = false;
+    for (size_t i = 0; i < text.length && !has_punctuation; i++)
+        has_punctuation = is_mark(text.data[i]);
+    if (!has_punctuation)
+        return payload_has_text(payload, text, readable);
+    return in_either_form(may_hold_piece, payload, text, readable) &&
+           (payload_has_text(payload, text, readable) || holds_piece(payload, text, readable));
 }

@@ -11,9 +11,10 @@
 bool field_equals(const struct json_value *value, struct slice text);
 
 /* Returns whether the payload contains the text, as published or with its escapes decoded: many
- * clients escape all that is not ASCII. White space around JSON's punctuation does not count.
- * Overwrites `readable`. */
+ * clients escape all that is not ASCII. Overwrites `readable`. */
 bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable);
+/* Does the same, but white space around JSON's punctuation does not count. */
+bool payload_has_piece(struct slice payload, struct slice text, struct encoder *readable);
 
 /* field_texts() returns the one or two texts that the value is equal to. They are borrowed or in
  * the arena. */
