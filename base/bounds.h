@@ -255,8 +255,6 @@ enum {
     /* Replays that are kept: whoever deletes a publisher reads all of them. Those that run are kept
      * beyond it. */
     BOUND_REPLAYS = 1000,
-    /* Messages that a replay queues ahead of their sending: a cancelled one still sends so many. */
-    BOUND_REPLAY_AHEAD = 1000,
     /* What has happened, some hundred bytes each: changes, and as many circuits that opened or
      * closed. All are looked at for a search. */
     BOUND_HISTORY_ROWS = 50 * 1000,

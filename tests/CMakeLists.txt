@@ -131,7 +131,6 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         command_replay_step_encode replay_row_encode progress_backlog expiry_scan
         scheduler_passed replay_passes_filter pipeline_erased
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
-        query_replay_room
         command_purge_encode command_topic_purge_encode deferred_next
         state_hash_add state_hash_subtract machine_write_deferred command_shares apply_purge
         attempt_history_leaves_doubt pipeline_admit link_judge link_apply

@@ -33,7 +33,7 @@ struct replay_work {
     struct filter *filter;
     bool located;
     bool
-        meets_replay; /* The discard also stops messages that are not queued, and so not counted. */
+        meets_cancel; /* A cancelled replay has yet to revert deliveries, which the count misses. */
     bool more;        /* The count goes on with another slice. */
     bool has_filter;  /* The publisher has one. */
     uint64_t from;    /* The next position to read. */
@@ -139,6 +139,7 @@ static int locate(struct service_read *read, struct view *view, struct error *er
     struct pipeline_view pipeline;
     struct topic topic;
     struct cluster_identity identity;
+    struct replay *earlier = NULL;
     read->missing = NULL;
     int rc = query_pipeline(view, work->ask.publisher_id, &read->job.arena, &pipeline, error);
     if (rc == 0)
@@ -149,8 +150,9 @@ static int locate(struct service_read *read, struct view *view, struct error *er
         rc = query_identity(view, &identity, error);
     if (rc == 0)
         replay_cut_at_cursor(&work->job, pipeline.next, pipeline.ahead, identity.level);
-    if (rc == 0 && work->ask.dry_run && replay_wants(&work->job, DELIVERY_RETRYING))
-        rc = query_discard_meets_replay(view, &work->job, &work->meets_replay, error);
+    if (rc == 0 && work->ask.dry_run)
+        rc = query_first_replay(view, work->ask.publisher_id, &read->job.arena, &earlier, error);
+    work->meets_cancel = earlier != NULL && earlier->reverting;
     work->located = rc == 0;
     work->has_filter = rc == 0 && pipeline.publisher.options.filter.length > 0;
     work->from = work->job.from;
@@ -194,7 +196,7 @@ static int run_slice(struct service_read *read, struct view *view, struct error 
 
 static bool is_complete(const struct replay_work *work)
 {
-    return work->from > work->job.upto && !work->meets_replay;
+    return work->from > work->job.upto && !work->meets_cancel;
 }
 
 /* A count that is not complete stands for all messages up to the end of the range. */

@@ -152,7 +152,7 @@ void maintenance_applied(struct maintenance *maintenance, const struct applied *
     uint32_t topic_id = applied->result->code == 0 ? changed_topic(maintenance, applied) : 0;
     if (applied->type == COMMAND_PUBLISHER_DELETE || applied->type == COMMAND_TOPIC_DELETE)
         maintenance_job_wake(maintenance->jobs[PURGE]);
-    else if (applied->type == COMMAND_REPLAY_START || applied->type == COMMAND_TOPIC_UPDATE)
+    else if (applied->type == COMMAND_REPLAY_START || applied->type == COMMAND_REPLAY_CANCEL)
         maintenance_job_wake(maintenance->jobs[REPLAY]);
     else if (applied->result->room_bytes != 0 || applied->result->filled)
         on_full(maintenance, applied->result);

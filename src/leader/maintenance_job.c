@@ -113,7 +113,6 @@ static void start_scan(struct maintenance_job *job)
     scan->job = job;
     scan->step.now_ms = clock_wall_ms();
     scan->step.monotonic_ms = clock_ms();
-    scan->step.idle_ms = scan->step.monotonic_ms - job->proposed_ms;
     scan->step.replay_id = job->replay_id;
     if (job->kind->prepare != NULL)
         job->kind->prepare(job->context, &scan->step);

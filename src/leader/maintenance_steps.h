@@ -16,7 +16,6 @@ struct retention;
 struct maintenance_step {
     uint64_t now_ms; /* Wall clock. */
     uint64_t monotonic_ms;
-    uint64_t idle_ms; /* The time since the job's last step. */
     /* The progress of the jobs, which the call advances. */
     uint32_t replay_id;
     struct retention *retention;

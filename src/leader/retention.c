@@ -1,7 +1,6 @@
 #include "retention.h"
 
 #include "base/bounds.h"
-#include "storage/query/query_replay.h"
 
 #include <stdlib.h>
 
@@ -109,25 +108,6 @@ static uint64_t kept_ms(const struct retention *retention, const struct topic *t
     return (own != 0 ? own : retention->seconds) * 1000;
 }
 
-/* Ends a step before the messages that a replay has yet to queue. Returns whether any is left. A
- * damaged replay keeps nothing. */
-static bool spare_replayed(struct scan *scan, const struct topic *topic, uint64_t from,
-                           uint64_t *upto)
-{
-    uint64_t needed;
-    if (query_replays_need(scan->view, topic->id, &needed, NULL) != 0 || needed > *upto)
-        return true;
-    *upto = needed - 1;
-    return needed > from && needed > topic->first_position;
-}
-
-/* A step for a topic's limit has no range, so it waits. Replays of such a topic queue at once. */
-static bool is_replayed(struct scan *scan, const struct topic *topic)
-{
-    uint64_t needed;
-    return query_replays_need(scan->view, topic->id, &needed, NULL) == 0 && needed != UINT64_MAX;
-}
-
 static int scan_letters(struct scan *scan, const struct topic *topic, struct task *task)
 {
     struct old_letters letters = {.topic_id = topic->id,
@@ -135,11 +115,6 @@ static int scan_letters(struct scan *scan, const struct topic *topic, struct tas
                                   .publisher_id = task->publisher_id,
                                   .position = task->position};
     int rc = query_old_letters(scan->view, &letters, scan->arena, scan->error);
-    if (rc == 0 && letters.count > 0 &&
-        !spare_replayed(scan, topic, letters.step.from, &letters.step.upto)) {
-        letters.skipped += letters.count;
-        letters.count = 0;
-    }
     if (rc == 0 && letters.count > 0)
         command_decision_step_encode(&scan->step->commands, COMMAND_DISCARD_STEP,
                                      scan->step->now_ms, &letters.step);
@@ -165,10 +140,6 @@ static int scan_messages(struct scan *scan, const struct topic *topic, enum expi
     if (scan->bytes < found.bytes_max)
         found.bytes_max -= scan->bytes;
     int rc = query_expirable(scan->view, &found, scan->arena, scan->error);
-    if (rc == 0 && found.changes &&
-        (mode >= EXPIRE_EXCESS ? is_replayed(scan, topic)
-                               : !spare_replayed(scan, topic, found.from, &found.upto)))
-        found = (struct expirable){.work = found.work};
     const struct command_expire expire = {.topic_id = topic->id,
                                           .from = found.from,
                                           .upto = found.upto,

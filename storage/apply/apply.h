@@ -138,6 +138,13 @@ int delivery_withdraw(struct store *store, struct publisher_state *publisher,
 int replay_settled(struct store *store, const struct delivery_row *row, enum delivery_state state,
                    struct error *error);
 
+/* Takes one delivery out of the replay's count, if the replay is cancelled. */
+int replay_unmatch(struct store *store, uint32_t replay_id, bool *ret_cancelled,
+                   struct error *error);
+/* Gives a delivery its former state back, if it waits for a cancelled replay: apply_revert.c. */
+int delivery_revert(struct store *store, struct publisher_state *publisher, uint64_t position,
+                    bool *ret_done, struct error *error);
+
 /* Retries one delivery, and lifts no cancellation: apply_decision.c. */
 int delivery_retry(struct store *store, struct publisher_state *publisher, uint64_t position,
                    bool *ret_done, struct error *error);

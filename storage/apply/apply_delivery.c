@@ -323,12 +323,16 @@ static int intend(struct store *store, struct publisher_state *publisher, uint64
                   uint32_t *count, struct error *error)
 {
     struct delivery_row row;
-    bool kept = false;
+    bool kept = false, reverted = false;
     if (progress_find_open(&publisher->progress, position) != NULL)
         return 0;
     int rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
     if (rc == ERR_NOT_FOUND || (rc == 0 && row.state != DELIVERY_RETRYING))
         return 0;
+    if (rc == 0 && row.revertible)
+        rc = delivery_revert(store, publisher, position, &reverted, error);
+    if (reverted)
+        return rc;
     if (rc == 0)
         rc = delivery_row_open(&store->transaction, publisher->id, position, &row, &kept, error);
     if (rc == 0)
@@ -406,9 +410,12 @@ int delivery_withdraw(struct store *store, struct publisher_state *publisher,
                           open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
+    uint64_t position = open->position;
     progress_remove_open(&publisher->progress, open);
     publisher->progress.retrying++;
-    return rc;
+    return rc == 0 && row.revertible
+               ? delivery_revert(store, publisher, position, &(bool){false}, error)
+               : rc;
 }
 
 int apply_withdraw(struct store *store, const struct command *command,

@@ -140,8 +140,11 @@ static int settle(struct store *store, struct publisher_state *publisher,
         rc = delivery_row_record(store, publisher, outcome, open, &attempt, error);
     count_outcome(&publisher->progress, outcome->state, &attempt, now_ms);
     count_flow(&publisher->flow.since, outcome->state, &attempt);
+    bool waits_again = outcome->state == DELIVERY_RETRYING && open->recorded;
     progress_remove_open(&publisher->progress, open);
-    return rc;
+    return rc == 0 && waits_again
+               ? delivery_revert(store, publisher, outcome->position, &(bool){false}, error)
+               : rc;
 }
 
 int apply_outcomes(struct store *store, const struct command *command,

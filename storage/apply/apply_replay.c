@@ -1,7 +1,7 @@
 /* Applies replays, which send settled deliveries again or discard unsettled ones, step by step.
  *
  *     START --> RUNNING --steps--> walked --outcomes--> DONE
- *                   \--CANCEL--> CANCELLED
+ *                   \--CANCEL--> CANCELLED, reverting --steps--> CANCELLED
  *
  * A replayed delivery loses its old outcome and keeps its attempts. It waits and is counted like
  * any retry until it has a new outcome. One that has not had its turn becomes pending, which
@@ -74,6 +74,7 @@ int replay_settled(struct store *store, const struct delivery_row *row, enum del
     uint32_t replay_id = row->replay_id;
     if (replay_id == 0 || row->replay_counted)
         return 0;
+    settlements_undo(&store->settlements, row->revertible); /* The entry of its former state. */
     int rc = job_get(store, replay_id, &job, error);
     /* A cancelled replay may be forgotten before its last delivery has settled. */
     if (rc == ERR_NOT_FOUND && store->level >= FEATURE_LEVEL_CHUNKS)
@@ -83,6 +84,18 @@ int replay_settled(struct store *store, const struct delivery_row *row, enum del
     if (rc != 0)
         return rc;
     count_result(&job, state);
+    return job_put(store, &job, error);
+}
+
+int replay_unmatch(struct store *store, uint32_t replay_id, bool *ret_cancelled,
+                   struct error *error)
+{
+    struct replay job;
+    int rc = job_read(store, replay_id, &job, error);
+    *ret_cancelled = rc == 0 && job.state == REPLAY_CANCELLED;
+    if (!*ret_cancelled)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    job.matched--;
     return job_put(store, &job, error);
 }
 
@@ -146,7 +159,7 @@ static int trim(struct store *store, struct error *error)
         struct replay job;
         if (!cursor.damaged && replay_row_decode(0, cursor.content, &job) != 0)
             rc = record_error(error, ERR_CORRUPT, DATABASE_REPLAY, cursor.key);
-        if (rc == 0 && (cursor.damaged || job.state != REPLAY_RUNNING)) {
+        if (rc == 0 && (cursor.damaged || (job.state != REPLAY_RUNNING && !job.reverting))) {
             rc = cursor_delete(&cursor, error);
             count--;
         }
@@ -217,6 +230,9 @@ int apply_replay_cancel(struct store *store, const struct command *command,
     if (rc != 0 || job.state != REPLAY_RUNNING)
         return rc;
     job.state = REPLAY_CANCELLED;
+    job.reverting = store->level >= FEATURE_LEVEL_REVERT && job.done < job.matched;
+    if (job.reverting)
+        job.cursor = job.from;
     result->count = 1;
     return job_put(store, &job, error);
 }
@@ -271,12 +287,7 @@ int replays_cancel(struct store *store, struct error *error)
 static int from_row(struct store *store, struct publisher_state *publisher, uint64_t position,
                     struct delivery_row *row, uint64_t **ret_counter, struct error *error)
 {
-    struct progress *progress = &publisher->progress;
-    *ret_counter = row->state == DELIVERY_DELIVERED   ? &progress->delivered
-                   : row->state == DELIVERY_DEAD      ? &progress->dead
-                   : row->state == DELIVERY_AMBIGUOUS ? &progress->ambiguous
-                   : row->state == DELIVERY_DISCARDED ? &progress->discarded
-                                                      : NULL;
+    *ret_counter = progress_settled(&publisher->progress, row->state);
     if (*ret_counter == NULL)
         return 0;
     for (uint32_t i = 0; i < row->history.count; i++)
@@ -287,7 +298,10 @@ static int from_row(struct store *store, struct publisher_state *publisher, uint
 
 static struct delivery_row row_of_settled(const struct settled *item)
 {
-    struct delivery_row row = {.attempts = item->attempts, .doubt = item->maybe_duplicate};
+    struct delivery_row row = {.state = DELIVERY_DELIVERED,
+                               .attempts = item->attempts,
+                               .doubt = item->maybe_duplicate,
+                               .since_ms = item->processed_ms};
     struct attempt attempt = settled_attempt(item);
     attempt_history_add(&row.history, &attempt);
     return row;
@@ -332,7 +346,7 @@ static int leave_outcome(struct store *store, struct publisher_state *publisher,
         return rc;
     rc = outcome_find(&store->transaction, publisher->id, position, &item, error);
     if (rc == ERR_NOT_FOUND) {
-        *ret_row = (struct delivery_row){0};
+        *ret_row = (struct delivery_row){.state = DELIVERY_FILTERED};
         return from_no_row(store, publisher, position, ret_counter, error);
     }
     if (rc != 0)
@@ -344,27 +358,44 @@ static int leave_outcome(struct store *store, struct publisher_state *publisher,
                           error);
 }
 
+/* Keeps a delivery that another replay has queued from being reverted with that one. */
+static int keep_queued(struct store *store, uint32_t publisher_id, uint64_t position,
+                       struct error *error)
+{
+    struct key key = key_of_position(publisher_id, position);
+    struct delivery_row row;
+    int rc = delivery_row_get(&store->transaction, publisher_id, position, &row, error);
+    if (rc != 0 || !row.revertible)
+        return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
+    row.revertible = false;
+    delivery_row_encode(machine_scratch(store), &row);
+    return record_put(&store->transaction, DATABASE_DELIVERY, key_slice(&key),
+                      encoder_slice(&store->scratch), error);
+}
+
 static int again(struct store *store, struct publisher_state *publisher, uint64_t position,
                  struct replay *job, bool *ret_matched, struct error *error)
 {
     struct progress *progress = &publisher->progress;
     struct delivery_row row;
-    uint64_t *counter;
+    uint64_t *counter = NULL;
     *ret_matched = false;
     if (position >= progress->next && job->unexamined != 0) {
         int rc = delivery_retry(store, publisher, position, ret_matched, error);
         job->done += *ret_matched;
         return rc;
     }
-    if (position < progress->start || position >= progress->next ||
-        progress_find_open(progress, position) != NULL)
+    if (position < progress->start || position >= progress->next)
         return 0;
-    int rc = leave_outcome(store, publisher, position, &row, &counter, error);
+    bool open = progress_find_open(progress, position) != NULL;
+    int rc = open ? 0 : leave_outcome(store, publisher, position, &row, &counter, error);
     if (rc != 0 || counter == NULL)
-        return rc;
+        return rc != 0 ? rc : keep_queued(store, publisher->id, position, error);
     (*counter)--;
     progress->retrying++;
     machine_touch_publisher(store, publisher);
+    row.revertible = store->level >= FEATURE_LEVEL_REVERT;
+    row.former = (struct former_delivery){row.state, row.budget_from, row.replay_id, row.since_ms};
     row.state = DELIVERY_RETRYING;
     row.ordered = false;
     row.key = 0;
@@ -431,6 +462,22 @@ static bool step_well_formed(const struct command_replay_step *step, const struc
     return step->count <= DECISION_ROWS_MAX;
 }
 
+/* Writes the replay first, because each reverted delivery changes its row. */
+static int revert_step(struct store *store, struct publisher_state *publisher, struct replay *job,
+                       const struct command_replay_step *step, struct command_result *result,
+                       struct error *error)
+{
+    job->cursor = step->upto + 1;
+    job->reverting = publisher != NULL && job->cursor <= job->upto;
+    int rc = job_put(store, job, error);
+    for (uint32_t i = 0; rc == 0 && publisher != NULL && i < step->count; i++) {
+        bool reverted;
+        rc = delivery_revert(store, publisher, step->positions[i], &reverted, error);
+        result->count += reverted;
+    }
+    return rc;
+}
+
 int apply_replay_step(struct store *store, const struct command *command,
                       struct command_result *result, struct error *error)
 {
@@ -442,7 +489,8 @@ int apply_replay_step(struct store *store, const struct command *command,
     rc = job_get(store, step.replay_id, &job, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (rc == ERR_NOT_FOUND || job.state != REPLAY_RUNNING || step.from != job.cursor)
+    if (rc == ERR_NOT_FOUND || (job.state != REPLAY_RUNNING && !job.reverting) ||
+        step.from != job.cursor)
         result->code = rc == ERR_NOT_FOUND ? rc : ERR_STALE;
     else if (!step_well_formed(&step, &job))
         result->code = ERR_INVALID;
@@ -450,6 +498,8 @@ int apply_replay_step(struct store *store, const struct command *command,
         return 0;
     struct publisher_state *publisher = machine_publisher(store, job.publisher_id);
     result->id = job.publisher_id;
+    if (job.reverting)
+        return revert_step(store, publisher, &job, &step, result, error);
     if (publisher == NULL)
         job.state = REPLAY_CANCELLED;
     bool discards = job.request.action == REPLAY_DISCARD;

@@ -16,7 +16,8 @@ enum {
     SAMPLES = 8, /* So many entries decide whether a run is examined in full. */
 };
 
-/* Sets *ret_true if the delivery was last settled at the entry's time. */
+/* Sets *ret_true if the delivery was last settled at the entry's time. A replay keeps that
+ * entry, because a cancel could not insert it again. */
 static int item_check(struct store *store, const struct settlement *item, bool *ret_true,
                       struct error *error)
 {
@@ -32,7 +33,8 @@ static int item_check(struct store *store, const struct settlement *item, bool *
         return 0;
     int rc = delivery_row_get(&store->transaction, publisher->id, item->position, &row, error);
     if (rc == 0) {
-        *ret_true = row.state != DELIVERY_RETRYING && row.since_ms == item->ms;
+        *ret_true = row.revertible ? row.former.since_ms == item->ms
+                                   : row.state != DELIVERY_RETRYING && row.since_ms == item->ms;
         return 0;
     }
     if (rc == ERR_NOT_FOUND)

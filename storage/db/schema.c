@@ -329,7 +329,10 @@ DEFINE_DECODER(idempotency_row_decode, struct idempotency_row, idempotency_row_s
 static void delivery_row_serialize(struct serializer *s, struct delivery_row *row)
 {
     serialize_enum(s, &row->state, DELIVERY_FILTERED);
-    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted);
+    bool revertible = row->revertible && row->state == DELIVERY_RETRYING;
+    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted, &revertible);
+    if (s->in != NULL)
+        row->revertible = revertible;
     serialize_u64(s, &row->key);
     serialize_u32(s, &row->attempts);
     serialize_u32(s, &row->budget_from);
@@ -338,6 +341,13 @@ static void delivery_row_serialize(struct serializer *s, struct delivery_row *ro
     serialize_u64(s, &row->since_ms);
     serialize_u64(s, &row->due_ms);
     attempt_history_serialize(s, &row->history);
+    if (!revertible)
+        return;
+    serialize_enum(s, &row->former.state, DELIVERY_FILTERED);
+    serialize_check(s, row->state == DELIVERY_RETRYING && row->former.state > DELIVERY_RETRYING);
+    serialize_u32(s, &row->former.budget_from);
+    serialize_u32(s, &row->former.replay_id);
+    serialize_u64(s, &row->former.since_ms);
 }
 DEFINE_ENCODER(delivery_row_encode, struct delivery_row, delivery_row_serialize)
 DEFINE_DECODER(delivery_row_decode, struct delivery_row, delivery_row_serialize)
@@ -371,10 +381,21 @@ int token_row_decode(uint32_t id, struct slice content, struct token *ret_token)
     return rc;
 }
 
+static void replay_state_serialize(struct serializer *s, struct replay *replay)
+{
+    enum { REVERTING = REPLAY_CANCELLED + 1 }; /* FEATURE_LEVEL_REVERT */
+    unsigned state = replay->reverting ? REVERTING : (unsigned)replay->state;
+    serialize_enum(s, &state, REVERTING);
+    if (s->in == NULL)
+        return;
+    replay->reverting = state == REVERTING;
+    replay->state = replay->reverting ? REPLAY_CANCELLED : (enum replay_state)state;
+}
+
 static void replay_row_serialize(struct serializer *s, struct replay *replay)
 {
     serialize_u32(s, &replay->publisher_id);
-    serialize_enum(s, &replay->state, REPLAY_CANCELLED);
+    replay_state_serialize(s, replay);
     replay_selection_serialize(s, &replay->any_state, &replay->detailed);
     serialize_enum(s, &replay->wanted, DELIVERY_FILTERED);
     serialize_u64(s, &replay->from);

@@ -320,6 +320,15 @@ struct delivery_row {
     uint64_t since_ms;    /* When it entered this state. */
     uint64_t due_ms;      /* RETRYING: its next attempt. */
     struct attempt_history history;
+    /* A cancel of its replay brings `former` back. Both are stored only while it is RETRYING
+     * (FEATURE_LEVEL_REVERT). */
+    bool revertible;
+    struct former_delivery {
+        enum delivery_state state;
+        uint32_t budget_from;
+        uint32_t replay_id;
+        uint64_t since_ms;
+    } former;
 };
 void delivery_row_encode(struct encoder *out, const struct delivery_row *row);
 int delivery_row_decode(struct slice content, struct delivery_row *ret_row);

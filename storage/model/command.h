@@ -558,8 +558,10 @@ void command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t 
  * replay's id. STEP, proposed by the leader, names the matching positions in [from, upto] (`from`:
  * the replay's cursor, else ERR_STALE). Each that is delivered, dead, ambiguous, discarded or
  * filtered becomes RETRYING: due now, not ordered, with a fresh budget; its new result replaces the
- * old one. Unsettled ones stay as they are. A cancelled replay makes no further steps, but finishes
- * what it has matched. Deleting the publisher cancels its replays. */
+ * old one. Unsettled ones stay as they are. Deleting the publisher cancels its replays.
+ *
+ * After CANCEL the steps go through the range again, and revert the deliveries that still wait.
+ * What was queued below FEATURE_LEVEL_REVERT is sent all the same. */
 struct command_replay_start {
     uint32_t publisher_id;
     uint64_t from;

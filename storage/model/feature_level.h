@@ -38,6 +38,7 @@
  *                     former targets, and an answer's headers in attempts; asking the leader for its index
  *     7      0.6.0    names of publishers; former publishers, and new ones that follow them;
  *                     a retry at all publishers that leaves discarded deliveries alone;
+ *                     former states of replayed deliveries, which a cancel brings back;
  *                     hashed public ids (id_space.h); the role pull; of_customer in the history;
  *                     requests whose room is made afterwards; a window of idempotency keys,
  *                     and a limit of them that grows with the disk;
@@ -112,6 +113,7 @@ enum {
     FEATURE_LEVEL_OF_CUSTOMER = 7,
     FEATURE_LEVEL_ROOM_LATER = 7,
     FEATURE_LEVEL_MANY_KEYS = 7,
+    FEATURE_LEVEL_REVERT = 7,
     FEATURE_LEVEL_KNOWN = 7, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

@@ -436,7 +436,8 @@ struct replay {
     uint32_t id;
     uint32_t publisher_id;
     enum replay_state state;
-    uint64_t from; /* First and last position, inclusive. */
+    bool reverting; /* It is cancelled, and `cursor` goes through its waiting deliveries. */
+    uint64_t from;  /* First and last position, inclusive. */
     uint64_t upto;
     bool any_state; /* False: only deliveries in state `wanted`. */
     enum delivery_state wanted;

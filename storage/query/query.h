@@ -104,7 +104,7 @@ int query_replay(struct view *view, uint32_t id, struct arena *arena, struct rep
 /* Returns one page of the replays that a query selects. */
 int query_replay_page(struct view *view, const struct replay_query *query, struct arena *arena,
                       struct replay_page *ret_page, struct error *error);
-/* Returns replays in ascending order of id; with `running` only unfinished ones. */
+/* Returns replays in ascending order of id; with `running` only those that have steps left. */
 int query_replays(struct view *view, bool running, uint32_t after_id, uint32_t limit,
                   struct arena *arena, struct replay **ret, uint32_t *ret_count,
                   struct error *error);

@@ -8,6 +8,7 @@
 #include "storage/query/search_stream.h"
 #include "storage/query/view.h"
 #include "storage/tables/blocked.h"
+#include "storage/tables/delivery_row.h"
 #include "storage/tables/search_field.h"
 
 struct feed {
@@ -17,7 +18,6 @@ struct feed {
     struct publisher publisher;
     struct filter *filter; /* The publisher's, if the replay sends. */
     struct progress progress;
-    uint64_t clock_ms;         /* The log's. */
     struct streams candidates; /* Positions. */
     struct log_walk walk;
     struct encoder readable;
@@ -89,13 +89,18 @@ static bool is_cancelled_backlog(const struct message *message, const struct del
     return message->cancelled && delivery->state == DELIVERY_DISCARDED && delivery->since_ms == 0;
 }
 
-/* A user's replay may take hours. It must not undo a later discard, or repeat what has been sent
- * meanwhile. A time beyond the log's clock is that of a wrong clock, and says nothing. */
-static bool was_settled_since(const struct feed *feed, const struct delivery *delivery)
+/* A link's replay for a restored centre also names what a user's replay has queued, so that a cancel
+ * of that one leaves no gap. No token can have the name that a link signs with. */
+static void see_former_state(struct feed *feed, uint64_t position, struct delivery *delivery)
 {
-    const struct replay *replay = feed->replay;
-    return replay_is_paced(replay) && delivery->since_ms > replay->started_ms &&
-           delivery->since_ms <= feed->clock_ms;
+    struct slice author = feed->replay->asked_by;
+    struct delivery_row row;
+    if (delivery->replay_id != 0 && author.length > 0 && !token_name_is_valid(author) &&
+        delivery_row_get(&feed->view->transaction, feed->publisher.id, position, &row, NULL) == 0 &&
+        row.revertible) {
+        delivery->state = row.former.state;
+        delivery->open = false;
+    }
 }
 
 /* Adds the message if the replay selects it. */
@@ -113,6 +118,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
                      error);
     if (replay->request.action == REPLAY_DISCARD && is_cancelled_backlog(&message, &delivery))
         delivery.state = DELIVERY_PENDING;
+    see_former_state(feed, pair.position, &delivery);
     if (rc != 0 || delivery.open || !replay_wants(replay, delivery.state) ||
         !failure_filter_match(replay->request.failure, &delivery))
         return rc;
@@ -120,8 +126,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (replay->unexamined != 0 && pair.position >= replay->unexamined &&
         delivery.state != DELIVERY_DISCARDED)
         return 0;
-    if (was_settled_since(feed, &delivery) ||
-        (message.cancelled && delivery.state == DELIVERY_DISCARDED))
+    if (message.cancelled && delivery.state == DELIVERY_DISCARDED)
         return 0;
     bool excluded =
         !message.lost && !filter_match(feed->filter, message.attributes, message.payload);
@@ -188,10 +193,6 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
         return error_set(error, rc, "publisher %u: %s", replay->publisher_id, error_text(rc));
     if (rc == 0)
         rc = view_progress(view, replay->publisher_id, &feed.progress, error);
-    struct global_row global = {0};
-    if (rc == 0)
-        rc = record_get_global(&view->transaction, &global, error);
-    feed.clock_ms = global.clock_ms;
     if (rc == 0 && replay->request.action == REPLAY_SEND)
         feed.filter = filter_of_stored(feed.publisher.options.filter);
     if (rc == 0 && from < feed.progress.start)

@@ -45,7 +45,7 @@ int query_replays(struct view *view, bool running, uint32_t after_id, uint32_t l
     while (rc == 0 && count < limit) {
         struct replay *replay = &list[count];
         rc = replay_take(&cursor, arena, replay, error);
-        if (rc == 0 && (!running || replay_is_selecting(replay)))
+        if (rc == 0 && (!running || replay_is_selecting(replay) || replay->reverting))
             count++;
         if (rc == 0)
             rc = cursor_next(&cursor, error);

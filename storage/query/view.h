@@ -13,7 +13,6 @@ struct view {
     struct publisher_tally *tally; /* The store's. */
     struct body_reader bodies;     /* Opened at first use. */
     bool bodies_open;
-    bool has_no_replay; /* It is known that no replay has messages left to queue. */
 };
 
 /* List the ids in a database, or the publishers of a topic: ascending, above after_id, and at most

@@ -161,6 +161,16 @@ void progress_remove_open(struct progress *progress, struct open_position *open)
     progress->open_count--;
 }
 
+uint64_t *progress_settled(struct progress *progress, enum delivery_state state)
+{
+    return state == DELIVERY_DELIVERED   ? &progress->delivered
+           : state == DELIVERY_DEAD      ? &progress->dead
+           : state == DELIVERY_AMBIGUOUS ? &progress->ambiguous
+           : state == DELIVERY_DISCARDED ? &progress->discarded
+           : state == DELIVERY_FILTERED  ? &progress->filtered
+                                         : NULL;
+}
+
 bool progress_forget_answers(struct progress *progress, const struct attempt_history *history)
 {
     uint64_t bytes = attempt_history_text_bytes(history);

@@ -66,6 +66,8 @@ struct open_position *progress_find_open(struct progress *progress, uint64_t pos
 /* Opens a position. It must not be open yet, and fewer than BOUND_OPEN_POSITIONS must be. */
 void progress_add_open(struct progress *progress, struct open_position position);
 void progress_remove_open(struct progress *progress, struct open_position *open);
+/* Returns the counter of a settled state; NULL for any other. */
+uint64_t *progress_settled(struct progress *progress, enum delivery_state state);
 /* Takes a history out of `answer_bytes`. Returns whether that has changed. */
 bool progress_forget_answers(struct progress *progress, const struct attempt_history *history);
 /* Both copy the start of the response. */

@@ -157,24 +157,33 @@ class Topic:
     def replay(self, publisher, messages, states, apply_filter, cancelled):
         """Returns the messages that it must match, and those that it may."""
         least, most = [], []
+        unfiltered = "filtered" in states and not apply_filter
         for message in messages:
-            def outcomes(each):
-                unfiltered = "filtered" in states and not apply_filter
-                if (
+            def is_taken(each):
+                return (
                     each.state in (states or SETTLED)
                     and not (message.cancelled and each.state == "discarded")
                     and (unfiltered or publisher.wants(message))
-                ):
-                    return [*each.again(), each] if cancelled else list(each.again())
-                return [each]
+                )
 
-            matches = [outcomes(each) != [each] for each in publisher.deliveries[message]]
-            if all(matches) and not cancelled:
+            def outcomes(each):
+                if not is_taken(each):
+                    return [each]
+                return self._cancelled(publisher, message, each) if cancelled else each.again()
+
+            matches = [is_taken(each) for each in publisher.deliveries[message]]
+            if all(matches):
                 least.append(message)
             if any(matches):
                 most.append(message)
             publisher.change(message, outcomes)
         return least, most
+
+    def _cancelled(self, publisher, message, former):
+        """A cancel leaves nothing waiting, except what has got its place in the backlog back."""
+        queued, *in_backlog = former.again()
+        sent = self._turn(publisher, message, queued, blocked=False)
+        return [former, *in_backlog, *(each for each in sent if each.state != WAITING)]
 
     def remove(self, message):
         self.messages.remove(message)

@@ -330,6 +330,37 @@ def test_a_restored_centre_gets_again_what_it_has_lost(new_node, site, line, top
     assert site.delete(f"/api/publishers/{publisher}").status == 204
 
 
+def test_a_cancelled_replay_leaves_no_gap_at_a_restored_centre(
+    new_node, site, line, topic, tmp_path
+):
+    line.centre = first = new_node()
+    wait_level(first)
+    first.topic(topic)
+    backup(first, tmp_path / "centre.backup")
+    publisher = link(site, line.base, topic, retry_max_seconds=1)
+    path = f"/api/publishers/{publisher}"
+    site.publish_many(range(50), topic)
+    site.wait_backlog(publisher)
+    site.request("PATCH", path, {"active": False, "rate_limit_per_second": 1, "chunk_size": 1})
+    mine = site.post(f"{path}/replay", {}).json()["data"]["id"]
+    site.wait_backlog(publisher, 50)
+    second = new_node(start=False)
+    restore(tmp_path / "centre.backup", second)
+    line.centre = second.start()
+    site.post(f"{path}/resume")
+
+    def has_selected():
+        newest = site.get(f"/api/replays?publisher={publisher}").json()["data"][0]
+        return newest["id"] != mine and newest["matched"] is not None
+
+    wait_until(has_selected, "the link has made its own replay")
+    assert site.delete(f"/api/replays/{mine}").json()["data"]["state"] == "cancelled"
+    site.request("PATCH", path, {"rate_limit_per_second": None, "chunk_size": 50})
+    site.wait_backlog(publisher)
+    assert {each for (each,) in stored(second, topic)} == set(range(50))
+    assert site.delete(path).status == 204
+
+
 @pytest.mark.parametrize("moved", [False, True])
 def test_a_centre_restored_from_a_backup_without_messages_gets_all_again(
     new_node, site, line, topic, tmp_path, moved

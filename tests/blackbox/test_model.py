@@ -280,14 +280,14 @@ class Life(RuleBasedStateMachine):
 
     # ---- Replays ----
 
-    def _replay(self, publisher, body, cancelled=False):
+    def _replay(self, publisher, body, cancelled=None):
         """Returns the replay, once it has examined all messages or is cancelled."""
         path = f"/api/publishers/{publisher.id}/replay"
         body = {name: value for name, value in body.items() if value}
         for name in ("from", "state", "key", "q"):
             assert self.site.ask("POST", path, {**body, name: ""}, also=[400]).status == 400
         replay = self.tell("POST", path, body).json()["data"]
-        if cancelled:
+        if cancelled == "at once":
             self.tell("DELETE", f"/api/replays/{replay['id']}")
 
         def examined():
@@ -295,7 +295,10 @@ class Life(RuleBasedStateMachine):
             expect(now["matched"] is not None, f"the replay does not end: {now}")
             return {**replay, "matched": now["matched"]}
 
-        return eventually(examined)
+        counted = eventually(examined)
+        if cancelled == "when counted":
+            self.tell("DELETE", f"/api/replays/{replay['id']}")
+        return counted
 
     @step(
         pick=picks,
@@ -303,7 +306,7 @@ class Life(RuleBasedStateMachine):
         key=one_of(None, None, "ann"),
         by_time=st.booleans(),
         apply_filter=seldom,
-        cancelled=seldom,
+        cancelled=one_of(None, None, None, "at once", "when counted", "when counted"),
     )
     def replay(self, pick, states, key, by_time, apply_filter, cancelled):
         for publisher in picked(self.topic.publishers, pick):
@@ -314,9 +317,10 @@ class Life(RuleBasedStateMachine):
             least, most = self.topic.replay(publisher, messages, states, apply_filter, cancelled)
             self.checker.out_of_order |= {(publisher, each.number) for each in messages}
             self.checker.settle()
+            least = [] if cancelled == "at once" else least
             assert len(least) <= replay["matched"] <= len(most), replay
             later = self.site.data("GET", f"/api/replays/{replay['id']}")
-            assert later["matched"] == replay["matched"], "the replay has gone on"
+            assert later["matched"] == (later["done"] if cancelled else replay["matched"]), later
             # It counts for a limited time, so a stall may make it fewer.
             assert (replay.get("outside_filter") or 0) <= sum(not publisher.wants(m) for m in most)
 

@@ -15,7 +15,7 @@ from test_monitoring import scrape
 from test_publisher_names import on_terminal
 from test_troubles import ROOMY, SLOW, counts, listed
 
-AHEAD = 1000
+COUNT = 1100  # More than one step of a replay takes.
 
 
 @pytest.fixture
@@ -80,16 +80,16 @@ def test_a_terminal_asks_before_a_replay_or_a_removal(node, receiver):
 
 def settle(node, receiver, **options):
     node.publisher(receiver.url, **SLOW, seconds_timeout=600, **options)
-    node.publish_many(range(AHEAD + 100))
+    node.publish_many(range(COUNT))
     node.wait_backlog(1)
 
 
 def queued_replay(node, receiver, **options):
-    """Starts a replay of more than it may queue. The receiver answers once it is released."""
+    """Starts a replay. The receiver answers once it is released."""
     settle(node, receiver, **options)
     receiver.behaviour = slow(600)
     replay(node)
-    wait_until(lambda: node.publisher_state(1)["backlog"] >= AHEAD, "it has queued")
+    node.wait_backlog(1, COUNT)
 
 
 def first_replay(node):
@@ -117,27 +117,15 @@ def wait_removed(node, topic):
     wait_until(is_removed, "retention has run")
 
 
-def test_a_replay_keeps_its_messages_and_a_cancel_stops_the_rest(node, receiver):
-    queued_replay(node, receiver)
-    receiver.wait_requests(AHEAD + 101)
+def test_retention_keeps_the_messages_of_a_replay_until_it_is_cancelled(node, receiver):
+    settle(node, receiver)
     node.post("/api/publishers/1/pause")
+    replay(node)
+    node.wait_backlog(1, COUNT)
     wait_removed(node, "other")
-    assert node.get("/api/topics/orders").json()["data"]["messages"] == AHEAD + 100
-    assert f"0 were sent, {AHEAD} are still queued" in on_terminal(node, "replay", "cancel", "1")
-    wait_removed(node, "third")
-    assert node.get("/api/topics/orders").json()["data"]["messages"] == AHEAD
-    assert node.publisher_state(1)["backlog"] == AHEAD
-
-
-def test_failing_messages_do_not_stop_a_replay_and_it_undoes_no_later_discard(node, receiver):
-    receiver.behaviour = lambda request: Reply(422 if request.message_id == 1050 else 200)
-    queued_replay(node, receiver, dead_statuses=[422])
-    assert node.post("/api/messages/1050/discard").status == 200
-    receiver.behaviour = lambda request: Reply(400 if request.message_id <= AHEAD else 200)
-    receiver.release()
-    rest = set(range(AHEAD + 1, AHEAD + 101)) - {1050}
-    wait_until(lambda: rest <= {r.message_id for r in receiver.arrived()[AHEAD + 100 :]}, "all")
-    assert node.get("/api/replays/1").json()["data"]["matched"] == AHEAD + 99
+    assert node.get("/api/topics/orders").json()["data"]["messages"] == COUNT
+    node.delete("/api/replays/1")
+    wait_until(lambda: node.get("/api/topics/orders").json()["data"]["messages"] == 0, "removed")
 
 
 @pytest.mark.parametrize(
@@ -158,41 +146,16 @@ def test_failing_messages_do_not_stop_a_replay_and_it_undoes_no_later_discard(no
         ),
     ],
 )
-def test_a_discard_also_stops_what_a_replay_has_not_queued(node, receiver, discards, sent):
+def test_a_discard_stops_the_messages_of_a_replay_that_it_names(node, receiver, discards, sent):
     queued_replay(node, receiver)
     for flags in discards:
         good(run_at(node, "publisher", "discard", "1", *flags))
     left = node.publisher_state(1)["backlog"]  # With those in flight.
-    assert finish(node, receiver) == left < AHEAD / 2
-    again = sorted(each.message_id for each in receiver.requests[AHEAD + 100 :])
+    assert finish(node, receiver) == left < COUNT / 2
+    again = sorted(each.message_id for each in receiver.requests[COUNT:])
     assert again == [*range(1, left - len(sent) + 1), *sent]
     later = replay(node, **{"from": 1100}).json()["data"]["id"]
     wait_until(lambda: node.get(f"/api/replays/{later}").json()["data"]["delivered"], "it is sent")
-
-
-def test_a_replay_at_a_paused_publisher_is_counted_before_it_is_resumed(node, receiver):
-    settle(node, receiver)
-    node.post("/api/publishers/1/pause")
-    replay(node)
-    wait_until(lambda: first_replay(node)["matched"] == AHEAD + 100, "it is counted")
-
-
-@pytest.mark.parametrize("limit_comes", ["before", "after"])
-def test_a_topics_limit_takes_nothing_from_a_replay(node, receiver, limit_comes):
-    def limit():
-        options = {"max_backlog_bytes": 2**20, "when_full": "forget_settled"}
-        assert node.request("PATCH", "/api/topics/orders", options).status == 200
-
-    if limit_comes == "before":
-        limit()
-    queued_replay(node, receiver)
-    if limit_comes == "before":
-        node.wait_backlog(1, AHEAD + 100)
-    for _ in range(21):
-        node.post("/api/messages", {"topic": "orders", "payload": "x" * 50_000})
-    limit()
-    wait_removed(node, "other")
-    assert finish(node, receiver) == AHEAD + 100
 
 
 @pytest.mark.parametrize("command", ["discard 1 --state=dead", "change 1 --dead-letter-seconds=1"])
@@ -202,7 +165,7 @@ def test_clearing_dead_letters_takes_nothing_from_a_replay(node, receiver, comma
     good(run_at(node, "publisher", *command.split()))
     if "seconds" in command:
         wait_removed(node, "other")
-    assert finish(node, receiver) == AHEAD + 100
+    assert finish(node, receiver) == COUNT
 
 
 def test_a_full_store_takes_nothing_from_a_replay(new_node, receiver):
@@ -213,16 +176,17 @@ def test_a_full_store_takes_nothing_from_a_replay(new_node, receiver):
     node.publisher(receiver.url, seconds_timeout=600)
     node.publisher("https://billing.example/", active=False)
     node.publisher("https://large.example/", "large", active=False)
-    node.publish_many(range(AHEAD + 100))
+    node.publish_many(range(COUNT))
     node.wait_backlog(1)
     receiver.behaviour = slow(600)
     replay(node)
+    node.wait_backlog(1, COUNT)
     large = {"topic": "large", "payload": "x" * 500_000}
     wait_until(lambda: node.post("/api/messages", large).status == 507, "it is full")
     for publisher in ("2", "3"):
         good(run_at(node, "publisher", "discard", publisher))
     wait_until(lambda: node.get("/api/topics/large").json()["data"]["messages"] == 0, "it is freed")
-    assert finish(node, receiver) == AHEAD + 100
+    assert finish(node, receiver) == COUNT
 
 
 def test_a_replay_without_failures_is_only_a_note(node, receiver):
@@ -304,3 +268,13 @@ def test_a_piece_of_a_payload_is_found_in_any_layout(node, seed):
         assert found(part[start:end].strip() or "{") == 3, part[start:end]
     assert found(r'"note" : "a, \"b\": c"') == 3
     assert [found(text) for text in (r'a,\"b', '"order": 47 11', '"order": 1')] == [0, 0, 0]
+
+
+def test_a_discard_takes_its_text_literally(node):
+    node.publisher("https://crm.example/", active=False)
+    payloads = ['{"id":7,"to":"a, b"}', '{"id": 7}', '{"id" : 70}']
+    for payload in payloads:
+        node.post("/api/messages", f'{{"topic":"orders","payload":{payload}}}')
+    for text in ('"id": 7', '"id":7', ": ", ", ", "7 }"):
+        counted = replay(node, action="discard", q=text, dry_run=True).json()["data"]
+        assert counted["matched"] == sum(text in each for each in payloads), text

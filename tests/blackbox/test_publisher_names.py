@@ -139,7 +139,8 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
     assert f"Send 10 messages (10 dead) again to {hosts[2]}, by 10 publishers?" in told
     running = "/api/replays?state=running"
     wait_until(lambda: all(one["matched"] for one in node.get(running).json()["data"]), "queued")
-    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("1 are still") == 10
+    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("0 were sent") == 10
     good(run_at(node, "publisher", "resume", f"--host={hosts[2]}"))
+    good(run_at(node, "replay", "start", f"--host={hosts[2]}", "--state=dead"))
     crm.wait_requests(20)
     assert len(well.wait_requests(35)) == 35

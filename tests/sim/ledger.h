@@ -90,11 +90,10 @@ struct draft {
 struct ledger_replay {
     uint32_t publisher_id;
     bool discards;
+    bool for_centre;
     bool names_filtered; /* Then its publisher's filter does not hold. */
     uint32_t wanted;     /* Set of 1 << enum model_state. */
     unsigned kinds;      /* The kinds that its filter passes. */
-    /* It leaves alone what was settled after this time; UINT64_MAX: it is no user's replay. */
-    uint64_t settled_by_ms;
     /* What the leader had seen for its last steps, by term. A new leader may read before its
      * predecessor's step is applied. */
     struct draft drafts[DRAFTS_KEPT];

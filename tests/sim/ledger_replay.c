@@ -42,13 +42,12 @@ void ledger_record_replay_start(struct world *world, const struct command *comma
     struct command_replay_start start;
     if (command_replay_start_decode(command->body, &start) != 0)
         return;
-    bool paced = start.request.action == REPLAY_SEND && token_name_is_valid(command->author.who);
     *replay_of(world, result->id) = (struct ledger_replay){
         .publisher_id = start.publisher_id,
         .discards = start.request.action == REPLAY_DISCARD,
         .names_filtered = start.detailed ? (start.request.states >> DELIVERY_FILTERED & 1u) != 0
                                          : !start.any_state && start.wanted == DELIVERY_FILTERED,
-        .settled_by_ms = paced ? result->time_ms : UINT64_MAX,
+        .for_centre = start.for_centre,
         .wanted = model_states_of(&start),
         .kinds = filter_kinds(start.filter)};
 }
@@ -76,7 +75,6 @@ static bool asks_for(const struct ledger *ledger, const struct ledger_replay *re
     if (!replay->discards && !replay->names_filtered)
         kinds &= ledger_options(&ledger->publishers[replay->publisher_id], seen)->kinds;
     return (replay->wanted >> told.state & 1u) != 0 && (kinds >> kind & 1u) != 0 &&
-           (told.state == MODEL_FILTERED || told.since_ms <= replay->settled_by_ms) &&
            !(told.cancelled && told.state == MODEL_DISCARDED);
 }
 
@@ -85,7 +83,8 @@ static bool asks_for(const struct ledger *ledger, const struct ledger_replay *re
 static bool is_certain(const struct ledger_replay *replay, struct model_delivery told,
                        uint64_t seen_ms)
 {
-    return told.since_ms < seen_ms && (!replay->discards || told.state >= MODEL_AMBIGUOUS);
+    return told.since_ms < seen_ms && told.reverted_ms < seen_ms &&
+           (!replay->discards || told.state >= MODEL_AMBIGUOUS);
 }
 
 /* Runs before the model applies the step, because it checks the previous state. */
@@ -109,6 +108,15 @@ void ledger_check_replay_step(struct world *world, const struct command *command
         if (!ledger_has(ledger, replay->publisher_id, p))
             continue;
         struct model_delivery told = ledger_delivery(ledger, replay->publisher_id, p);
+        if (!model_replay_runs(ledger->model, step.replay_id)) {
+            if (!taken && told.revertible && told.state == MODEL_WAITING &&
+                told.replay_id == step.replay_id)
+                oracle_violate(world, "replay %u is cancelled, and leaves position %lu waiting",
+                               step.replay_id, (unsigned long)p);
+            continue;
+        }
+        if (told.revertible && replay->for_centre)
+            continue; /* It goes by the former state. */
         bool ahead = model_replay_is_ahead(ledger->model, step.replay_id, p);
         if (ahead && told.state < MODEL_AMBIGUOUS)
             continue; /* It may have been retried after the leader's read. */

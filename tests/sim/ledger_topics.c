@@ -12,7 +12,8 @@ static void check_expired(struct world *world, uint64_t position, uint64_t cutof
         if (!ledger_has(ledger, id, position))
             continue;
         struct model_delivery told = ledger_delivery(ledger, id, position);
-        bool settled = told.state == MODEL_DISCARDED || track->delivered;
+        bool reverted = told.reverted_ms != 0 && told.state == MODEL_DELIVERED && track->taken > 0;
+        bool settled = told.state == MODEL_DISCARDED || track->delivered || reverted;
         bool done = told.state == MODEL_FILTERED || (settled && told.since_ms <= cutoff_ms);
         if (!done || track->open)
             oracle_violate(world,

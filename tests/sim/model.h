@@ -42,6 +42,8 @@ struct model_delivery {
     bool cancelled; /* Its message is. */
     uint32_t used;  /* Attempts since the last decision. */
     uint32_t holds;
+    uint64_t reverted_ms;
+    bool revertible; /* A cancel of its replay brings its former state back. */
     uint32_t replay_id;
     uint64_t due_ms;
     uint64_t since_ms; /* When it entered this state, by the log's clock. */

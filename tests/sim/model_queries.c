@@ -22,8 +22,11 @@ struct model_delivery model_delivery(const struct model *model, uint32_t publish
     told.used = budget_used(cell->attempts, cell->budget_from);
     told.holds = cell->holds;
     told.replay_id = cell->replay_id;
+    told.revertible = cell->former.status != NAIVE_UNSEEN &&
+                      (cell->status == NAIVE_WAITING || cell->status == NAIVE_OPEN);
     told.due_ms = cell->due_ms;
     told.since_ms = cell->since_ms;
+    told.reverted_ms = cell->reverted_ms;
     return told;
 }
 
@@ -77,7 +80,7 @@ uint32_t model_running_replay(const struct model *model)
 {
     const struct naive *naive = model->naive;
     for (uint32_t id = 1; id <= naive->replay_count; id++)
-        if (naive->replays[id].state == REPLAY_RUNNING)
+        if (naive->replays[id].state == REPLAY_RUNNING || naive->replays[id].reverting)
             return id;
     return 0;
 }

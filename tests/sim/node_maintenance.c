@@ -2,7 +2,6 @@
  * step, with a pause after each. */
 #include "node.h"
 
-#include "base/bounds.h"
 #include "base/memory.h"
 #include "node_reads.h"
 #include "world.h"
@@ -40,20 +39,6 @@ int __wrap_query_replay_feed(struct view *view, const struct replay *replay, uin
     (void)count_max;
     return __real_query_replay_feed(view, replay, from, REPLAYED_AT_ONCE, bytes_max, arena,
                                     ret_items, ret_count, ret_upto, error);
-}
-
-/* A run has too few messages to fill the real room, so a replay waits after one step. */
-int __real_query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
-                             uint32_t *ret_room, struct error *error);
-int __wrap_query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
-                             uint32_t *ret_room, struct error *error);
-int __wrap_query_replay_room(struct view *view, const struct replay *replay, uint64_t now_ms,
-                             uint32_t *ret_room, struct error *error)
-{
-    int rc = __real_query_replay_room(view, replay, now_ms, ret_room, error);
-    if (rc == 0 && *ret_room <= BOUND_REPLAY_AHEAD - REPLAYED_AT_ONCE)
-        *ret_room = 0;
-    return rc;
 }
 
 void __real_command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,

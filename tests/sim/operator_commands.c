@@ -92,7 +92,6 @@ static void encode_replay(struct node *node, const struct client *client, struct
         .filter = filter_text(client->filter)};
     size_t begun = out->length;
     command_replay_start_encode(out, node_wall_ms(node), &start);
-    /* Only a user's replay is paced. */
     command_sign(out, begun, &(struct author){.who = slice_text("operator")});
 }
 

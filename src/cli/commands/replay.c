@@ -139,10 +139,7 @@ static void show_cancelled(const struct invocation *invocation, const json_t *da
                       "replay %lld is cancelled: %lld were discarded, the rest stay as they were",
                       id, done);
     else
-        outcome_print(data,
-                      "replay %lld is cancelled: %lld were sent, %lld are still queued, the rest "
-                      "stay as they were",
-                      id, done, json_count_of(data, "matched") - done);
+        outcome_print(data, "replay %lld is cancelled: %lld were sent so far", id, done);
 }
 
 struct cancellation {
@@ -201,7 +198,7 @@ static int cancel(struct invocation *invocation)
 
 static const struct subcommand command_cancel = {
     .name = "cancel",
-    .summary = "cancel a replay; the messages that it has queued are still sent",
+    .summary = "cancel a replay; unsent messages return to their former state",
     .arguments = "[ID]",
     .flags = cancel_flags,
     .example = "postoffice replay cancel 5",

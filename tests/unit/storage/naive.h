@@ -68,6 +68,7 @@ enum naive_twist {
     TWIST_OPEN_NOT_ERASED,
     TWIST_RETRY_REVIVES_DISCARDED,
     TWIST_SUCCESSOR_FROM_NOW,
+    TWIST_CANCEL_REVERTS_NOTHING,
     TWIST_COUNT,
 };
 
@@ -108,6 +109,14 @@ struct naive_cell {
     uint64_t since_ms;
     uint32_t try_count;
     struct naive_try *tries; /* All that were ever made. */
+    /* What a cancel of the replay `counts_for` brings back; NAIVE_UNSEEN: nothing. */
+    struct naive_former {
+        enum naive_status status;
+        uint32_t budget_from;
+        uint32_t replay_id;
+        uint64_t since_ms;
+    } former;
+    uint64_t reverted_ms;
 };
 
 /* Returns whether an earlier attempt may have arrived, as far as the attempts that are kept say so:
@@ -267,6 +276,8 @@ uint64_t naive_last_position(const struct naive *naive, uint32_t topic_id);
 struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id, uint64_t position,
                                  enum naive_status status);
 void naive_settled(struct naive *naive, uint32_t replay_id, enum naive_status status);
+/* Returns whether the cell has waited for a cancelled replay, and is now as before that. */
+bool naive_revert(struct naive *naive, struct naive_cell *cell);
 
 /* Returns whether the publisher's filter excludes the message, from the level on at which apply asks. */
 bool naive_excludes(const struct naive *naive, uint32_t publisher_id, uint64_t position);

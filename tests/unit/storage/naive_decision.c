@@ -6,6 +6,7 @@
 static void to_waiting(struct naive *naive, struct naive_cell *cell)
 {
     cell->status = NAIVE_WAITING;
+    cell->former.status = NAIVE_UNSEEN;
     if (naive->twist != TWIST_RETRY_WITHOUT_BUDGET)
         cell->budget_from = cell->attempts > 0 ? cell->attempts : UINT32_MAX;
     cell->holds = 0;
@@ -417,8 +418,31 @@ struct command_result naive_replay_cancel(struct naive *naive, uint32_t id)
         return result;
     naive->replays[id].state = REPLAY_CANCELLED;
     naive->replays[id].ended_ms = naive->clock_ms;
+    if (naive->has_level_7 && naive->replays[id].done < naive->replays[id].matched) {
+        naive->replays[id].reverting = true;
+        naive->replays[id].cursor = naive->replays[id].from;
+    }
     result.count = 1;
     return result;
+}
+
+bool naive_revert(struct naive *naive, struct naive_cell *cell)
+{
+    struct replay *job = &naive->replays[cell->counts_for];
+    if (cell->status != NAIVE_WAITING || cell->former.status == NAIVE_UNSEEN ||
+        job->state != REPLAY_CANCELLED || naive->twist == TWIST_CANCEL_REVERTS_NOTHING)
+        return false;
+    job->matched--;
+    cell->status = cell->former.status;
+    cell->budget_from = cell->former.budget_from;
+    cell->replay_id = cell->former.replay_id;
+    cell->since_ms =
+        cell->former.since_ms < naive->clock_ms ? cell->former.since_ms : naive->clock_ms;
+    if (cell->status == NAIVE_FILTERED)
+        *cell = (struct naive_cell){
+            .status = NAIVE_FILTERED, .lifted = cell->lifted, .tries = cell->tries};
+    cell->reverted_ms = naive->clock_ms;
+    return true;
 }
 
 static bool again(struct naive *naive, struct naive_publisher *publisher, uint32_t publisher_id,
@@ -432,6 +456,9 @@ static bool again(struct naive *naive, struct naive_publisher *publisher, uint32
         naive->replays[replay_id].done += revived;
         return revived;
     }
+    const struct naive_former former = {cell->status, cell->budget_from, cell->replay_id,
+                                        cell->since_ms};
+    cell->former.status = NAIVE_UNSEEN; /* No cancel takes what a second replay has named. */
     if (cell->status != NAIVE_DELIVERED && cell->status != NAIVE_DEAD &&
         cell->status != NAIVE_AMBIGUOUS && cell->status != NAIVE_DISCARDED &&
         cell->status != NAIVE_FILTERED)
@@ -441,6 +468,8 @@ static bool again(struct naive *naive, struct naive_publisher *publisher, uint32
     cell->counts_for = replay_id;
     to_waiting(naive, cell);
     cell->budget_from = cell->attempts;
+    if (naive->has_level_7)
+        cell->former = former;
     return true;
 }
 
@@ -471,13 +500,20 @@ struct command_result naive_replay_step(struct naive *naive, const struct comman
     if (step->replay_id == 0 || step->replay_id > naive->replay_count)
         return naive_answer(naive, ERR_NOT_FOUND);
     struct replay *job = &naive->replays[step->replay_id];
-    if (job->state != REPLAY_RUNNING ||
+    if ((job->state != REPLAY_RUNNING && !job->reverting) ||
         (step->from != job->cursor && naive->twist != TWIST_REPLAY_STALE_TAKEN))
         return naive_answer(naive, ERR_STALE);
     if (step->upto < step->from || step->upto > job->upto)
         return naive_answer(naive, ERR_INVALID);
     struct naive_publisher *publisher = naive_find(naive, job->publisher_id);
     result.id = job->publisher_id;
+    if (job->reverting) {
+        for (uint32_t i = 0; publisher != NULL && i < step->count; i++)
+            result.count += naive_revert(naive, &publisher->cells[step->positions[i]]);
+        job->cursor = step->upto + 1;
+        job->reverting = publisher != NULL && job->cursor <= job->upto;
+        return result;
+    }
     if (publisher == NULL) {
         job->state = REPLAY_CANCELLED;
         job->ended_ms = naive->clock_ms;

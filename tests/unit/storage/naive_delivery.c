@@ -385,6 +385,7 @@ struct command_result naive_outcomes(struct naive *naive, const struct command_o
             publisher->last_delivered_ms = naive->clock_ms;
         else
             publisher->last_error_ms = naive->clock_ms;
+        naive_revert(naive, cell);
     }
     return result;
 }
@@ -402,7 +403,7 @@ struct command_result naive_intent(struct naive *naive, const struct command_pos
     result.id = id;
     for (uint32_t i = 0; i < positions->count; i++) {
         struct naive_cell *cell = naive_cell_in(naive, id, positions->positions[i], NAIVE_WAITING);
-        if (cell == NULL)
+        if (cell == NULL || naive_revert(naive, cell))
             continue;
         cell->status = NAIVE_OPEN;
         cell->attempts++;
@@ -427,6 +428,7 @@ struct command_result naive_withdraw(struct naive *naive, const struct command_p
             cell->attempts--;
         cell->due_ms = naive->proposed_ms;
         cell->since_ms = naive->clock_ms;
+        naive_revert(naive, cell);
         result.count++;
     }
     return result;

@@ -78,6 +78,7 @@ static bool replays_equal(const struct comparison *c)
     for (uint32_t i = 0; i < count; i++) {
         const struct replay *want = &c->naive->replays[got[i].id];
         SAME("replay state", got[i].id, 0, got[i].state, want->state);
+        SAME("replay reverting", got[i].id, 0, got[i].reverting, want->reverting);
         SAME("replay matched", got[i].id, 0, got[i].matched, want->matched);
         SAME("replay done", got[i].id, 0, got[i].done, want->done);
         SAME("replay delivered", got[i].id, 0, got[i].delivered,

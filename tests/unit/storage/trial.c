@@ -582,7 +582,9 @@ static void do_replay_start(struct trial *trial)
 static uint32_t any_replay(struct trial *trial)
 {
     uint32_t id = trial->naive->replay_count;
-    while (id > 1 && (trial->naive->replays[id].state != REPLAY_RUNNING || below(trial, 4) == 0))
+    const struct replay *all = trial->naive->replays;
+    while (id > 1 &&
+           ((all[id].state != REPLAY_RUNNING && !all[id].reverting) || below(trial, 4) == 0))
         id--;
     return below(trial, 10) == 0 ? id + 1 : id;
 }

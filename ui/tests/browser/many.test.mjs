@@ -48,9 +48,9 @@ test('dead letters are sent again, and that is stopped', async (t) => {
     await page.goto(`replays?publisher=${id}`)
     await page.getByRole('row', { name: /^Stopped again/ }).waitFor()
     release()
-    await until('the rest has gone out', async () => {
+    await until('the unsent ones are dead again', async () => {
         const { dead, backlog } = await state()
-        return dead + backlog === 0
+        return dead > 0 && backlog === 0
     })
 })
 

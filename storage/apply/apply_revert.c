@@ -1,0 +1,66 @@
+/* Gives the waiting deliveries of a cancelled replay their former state and its time back. Attempts
+ * that the replay has made stay in the history, and a place in the order is not taken again.
+ *
+ * The leader's steps do that for all of them. Intents, withdrawals and failures do it for those
+ * that they name, so that no request begins after the cancel, however far the steps are. */
+#include "storage/apply/apply.h"
+#include "storage/tables/delivery_row.h"
+#include "storage/tables/outcome.h"
+
+/* A success is also in `out`. Readers take its details from the row. */
+static int put_success(struct store *store, uint32_t publisher_id, uint64_t position,
+                       const struct delivery_row *row, struct error *error)
+{
+    struct settled item = {.position = position,
+                           .state = DELIVERY_DELIVERED,
+                           .attempts = row->attempts,
+                           .started_ms = row->since_ms,
+                           .processed_ms = row->since_ms};
+    outcome_note(&store->transaction, publisher_id, &item, 1);
+    return outcome_put(&store->transaction, machine_scratch(store), publisher_id, &item, 1, error);
+}
+
+static int put_former(struct store *store, struct publisher_state *publisher, uint64_t position,
+                      struct delivery_row *row, struct error *error)
+{
+    uint64_t now_ms = store->global.clock_ms; /* It may have been set back. */
+    if (row->former.state == DELIVERY_FILTERED) {
+        progress_forget_answers(&publisher->progress, &row->history);
+        return delivery_row_delete(&store->transaction, publisher->id, position, error);
+    }
+    row->state = row->former.state;
+    row->since_ms = row->former.since_ms < now_ms ? row->former.since_ms : now_ms;
+    row->replay_id = row->former.replay_id;
+    row->budget_from = row->former.budget_from;
+    row->holds = 0;
+    row->due_ms = 0;
+    int rc = delivery_row_put(&store->transaction, machine_scratch(store), publisher->id, position,
+                              row, error);
+    return rc == 0 && row->state == DELIVERY_DELIVERED
+               ? put_success(store, publisher->id, position, row, error)
+               : rc;
+}
+
+int delivery_revert(struct store *store, struct publisher_state *publisher, uint64_t position,
+                    bool *ret_done, struct error *error)
+{
+    struct progress *progress = &publisher->progress;
+    struct delivery_row row;
+    *ret_done = false;
+    if (progress_find_open(progress, position) != NULL)
+        return 0;
+    int rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
+    if (rc != 0 || !row.revertible)
+        return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
+    for (uint32_t i = 0; i < row.history.count; i++)
+        attempt_copy_texts(&row.history.attempts[i], &store->arena);
+    rc = replay_unmatch(store, row.replay_id, ret_done, error);
+    if (rc != 0 || !*ret_done)
+        return rc;
+    progress->retrying--;
+    ++*progress_settled(progress, row.former.state);
+    machine_touch_publisher(store, publisher);
+    topic_sweep_again(store, publisher->topic_id, position, position);
+    rc = delivery_row_unindex(&store->transaction, publisher->id, position, &row, error);
+    return rc == 0 ? put_former(store, publisher, position, &row, error) : rc;
+}
