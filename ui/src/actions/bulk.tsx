@@ -155,11 +155,11 @@ function Running(props: {
             <Progress replay={replay} />
             {!sends || replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
-                    Messages that are queued already are still sent, unless you discard them.{' '}
+                    Unsent messages return to their former state, except those in flight.{' '}
                     <a
                         href={`messages${queryText({ publisher: props.publisher.id, state: ['pending', 'retrying'], order: 'oldest' })}`}
                     >
-                        Show them
+                        Show what still waits
                     </a>
                 </p>
             )}
@@ -273,6 +273,9 @@ export function Bulk(props: {
                             )}
                         </p>
                     )}
+                    {/[{}[\]:,]/.test(selection.q ?? '') ? (
+                        <p class="soft">Unlike in a search, the text must match with its white space.</p>
+                    ) : null}
                     {tried === undefined ? (
                         problem === undefined ? <p class="soft">Counting…</p> : null
                     ) : tried.matched === 0 ? (
@@ -302,7 +305,7 @@ export function Bulk(props: {
                     {discards ? null : (
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
-                            If you stop it, the messages that it has queued are still sent.
+                            If you stop it, unsent messages return to their former state.
                             {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
                         </p>
                     )}
