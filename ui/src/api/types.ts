@@ -752,7 +752,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Messages that the replay has already queued are still sent: usually up to 1,000, plus those that have failed and wait for a retry.
+         * @description Requests in flight are finished. All other unsent messages return to their former state, and no longer count in `matched`. Messages that were queued below feature level 7 are still sent.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -2353,7 +2353,7 @@ export interface components {
             status?: number | null;
             /** @description Only messages with this ordering key. */
             key?: string | null;
-            /** @description Only messages whose payload contains this string (case-sensitive). */
+            /** @description Only messages whose payload contains this string (case-sensitive). Unlike in a search, white space must match exactly. */
             q?: string | null;
             /** @description Only messages that match this filter. */
             filter?: components["schemas"]["Filter"] | null;
