@@ -99,7 +99,6 @@ def test_the_recipes_for_receivers_make_their_publishers(machine, shell, receive
 
 
 def test_the_commands_of_timer_cron_job_and_upgrade_reach_the_node(machine, token, shell):
-    shell("postoffice topic create orders")  # A new node is ready before it has a state to back up.
     settings, service, _ = blocks("docs/operations.md", "ini")
     (machine.home / "backup.env").write_text(replace(settings, **{"...": token}))
     machine.run("mkdir kept /backups; cd kept; touch -d '8 days ago' old.backup; touch new.backup")
