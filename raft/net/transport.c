@@ -31,15 +31,6 @@ int transport_uv_error(struct error *error, int rc, const char *text)
                      uv_strerror(rc));
 }
 
-uint64_t transport_random(struct transport *transport)
-{
-    /* xorshift64 (Marsaglia 2003): only spreads dials over time. */
-    transport->random ^= transport->random << 13;
-    transport->random ^= transport->random >> 7;
-    transport->random ^= transport->random << 17;
-    return transport->random;
-}
-
 /* --- Handshakes --------------------------------------------------------- */
 
 const struct log_rate transport_log_rate = {.lines = 1, .window_ms = 60000};

@@ -115,7 +115,8 @@ int transport_set_peer(struct transport *transport, uint64_t peer, const char *a
 void transport_remove_peer(struct transport *transport, uint64_t peer);
 
 /* Sends a frame on the channel of its type, and holds references to its buffers until it is
- * written. Errors, after which nothing was sent: ERR_NOT_FOUND (no such peer), ERR_UNAVAILABLE (not
+ * written; calls and answers may wait for the end of the loop's turn.
+ * Errors, after which nothing was sent: ERR_NOT_FOUND (no such peer), ERR_UNAVAILABLE (not
  * connected), ERR_BUSY (the queue is full), ERR_TOO_LARGE. */
 int transport_send(struct transport *transport, uint64_t to, const struct frame *frame);
 

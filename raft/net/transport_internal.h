@@ -19,9 +19,9 @@ enum {
     /* Checks before a connection counts as silent. A process that was stopped meanwhile misses only
      * one. */
     IDLE_CHECKS = 4,
-    /* Bytes read at once between frames. A small frame arrives whole; of a large one this much is
+    /* Bytes read at once between frames. Small frames arrive whole; of a large one this much is
      * copied. */
-    INBOUND_STAGING = 4096,
+    INBOUND_STAGING = 16 * 1024,
     /* Bytes read at once from a TLS connection: a few records. */
     TLS_INPUT_BYTES = 64 * 1024,
 };
@@ -80,10 +80,11 @@ enum channel_state {
     CHANNEL_CLOSING,
 };
 
-/* Frames that wait to be encrypted. */
-struct tls_queue {
+/* Frames that wait for the end of the loop's turn, or to be encrypted. */
+struct write_queue {
     struct outgoing *first;
     struct outgoing *last;
+    /* Only with TLS: */
     uv_write_t request;
     size_t writing_bytes; /* Plaintext bytes of the write in progress; 0: none. */
 };
@@ -92,11 +93,12 @@ struct channel {
     struct peer *peer;
     enum frame_channel kind;
     enum channel_state state;
-    uv_timer_t timer; /* By state: backoff, dial timeout or idle check. */
+    uv_timer_t timer;   /* By state: backoff, dial timeout or idle check. */
+    uv_idle_t turn_end; /* Active while frames wait for it. */
     uv_tcp_t tcp;
     uv_connect_t connect;
     struct secure *secure; /* NULL: no TLS. */
-    struct tls_queue tls_queue;
+    struct write_queue queue;
     struct handshake handshake;
     uint64_t instance; /* Of the peer's process; 0: not tracked. */
     uint8_t input[HANDSHAKE_HELLO + HANDSHAKE_PROOF];
@@ -163,7 +165,6 @@ int transport_write_now(uv_tcp_t *tcp, struct secure *secure, struct slice bytes
 uv_buf_t transport_tls_buffer(struct transport *transport);
 /* Drops a reference, and frees the transport with the last one. */
 void transport_release(struct transport *transport);
-uint64_t transport_random(struct transport *transport);
 int transport_uv_error(struct error *error, int rc, const char *text);
 
 /* Returns the peer that matches a Raft id, or NULL. Skips peers that are being removed. */
@@ -210,6 +211,8 @@ void channel_broken(struct channel *channel, int rc);
 /* The channel must be open. */
 void channel_write(struct channel *channel, const struct frame *frame,
                    const struct frame_size *size);
+/* Writes the frames that wait for the end of the turn. A failure closes the channel. */
+void channel_flush(struct channel *channel);
 /* Returns roughly how many bytes the peer's machine has not acknowledged yet. */
 size_t channel_unacknowledged(const struct channel *channel);
 /* Drops the queued frames of a closed channel. */

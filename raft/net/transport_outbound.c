@@ -5,6 +5,7 @@
  * connection: it pings if nothing was sent, and closes the connection if the sent bytes are
  * stuck. */
 #include "base/clock.h"
+#include "base/jitter.h"
 #include "base/memory.h"
 #include "raft/net/transport_internal.h"
 
@@ -64,20 +65,11 @@ static void wait_and_dial(struct channel *channel)
     for (unsigned i = 0; i < channel->failures && ms < most; i++)
         ms *= 2;
     ms = ms < most ? ms : most;
-    ms = ms / 2 + transport_random(transport_of(channel)) % (ms / 2 + 1);
+    ms = ms / 2 + random_next(&transport_of(channel)->random) % (ms / 2 + 1);
     channel->failures++;
     move(channel, CHANNEL_WAITING);
     arm(channel, channel->skip_backoff ? 0 : ms, 0);
     channel->skip_backoff = false;
-}
-
-static void end_tls(struct channel *channel)
-{
-    if (channel->secure == NULL)
-        return;
-    channel_forget_writes(channel);
-    secure_free(channel->secure);
-    channel->secure = NULL;
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -87,7 +79,9 @@ static void on_closed(uv_handle_t *handle)
     const struct transport_callbacks *callbacks = &transport_of(channel)->callbacks;
     bool was_open = channel->was_open;
     channel->was_open = false;
-    end_tls(channel);
+    channel_forget_writes(channel);
+    secure_free(channel->secure);
+    channel->secure = NULL;
     channel->plain_next &= !channel->skip_backoff && peer->found_count > 0;
     if (channel->plain_next)
         channel->address_next--;
@@ -152,6 +146,7 @@ static bool has_connection(const struct channel *channel)
 
 void channel_restart(struct channel *channel)
 {
+    channel_flush(channel);
     channel->skip_backoff = channel->state != CHANNEL_RESOLVING;
     channel->failures = 0;
     if (has_connection(channel))
@@ -168,7 +163,7 @@ void channel_dial_now(struct channel *channel)
     arm(channel, 0, 0);
 }
 
-static void on_timer_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     struct channel *channel = handle->data;
     peer_release(channel->peer);
@@ -176,9 +171,11 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void channel_close(struct channel *channel)
 {
+    channel_flush(channel);
     if (has_connection(channel))
         disconnect(channel);
-    uv_close((uv_handle_t *)&channel->timer, on_timer_closed);
+    uv_close((uv_handle_t *)&channel->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&channel->turn_end, on_handle_closed);
 }
 
 /* --- An open channel --- */
@@ -220,6 +217,9 @@ static void ping(struct channel *channel)
 
 static void check_idle(struct channel *channel)
 {
+    channel_flush(channel);
+    if (channel->state != CHANNEL_OPEN)
+        return;
     size_t in_transit = channel_unacknowledged(channel);
     uint64_t gone = channel->pushed_bytes - in_transit;
     bool stuck = channel->queued_bytes > 0 && gone == channel->seen_gone;
@@ -498,7 +498,8 @@ void channel_init(struct channel *channel, struct peer *peer, enum frame_channel
     channel->kind = kind;
     channel->state = CHANNEL_WAITING;
     uv_timer_init(peer->transport->loop, &channel->timer);
-    channel->timer.data = channel;
-    peer->holds++;
+    uv_idle_init(peer->transport->loop, &channel->turn_end);
+    channel->timer.data = channel->turn_end.data = channel;
+    peer->holds += 2;
     arm(channel, 0, 0);
 }

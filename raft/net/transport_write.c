@@ -2,7 +2,9 @@
  *
  * Without TLS a frame is written from the memory where it lies. With TLS frames wait unencrypted,
  * and a few records are encrypted whenever the socket can take them. So the queue is not copied,
- * and a large entry does not block the loop. */
+ * and a large entry does not block the loop.
+ *
+ * Calls and answers are many and small, so those of one turn of the loop share a write. */
 #include "base/memory.h"
 #include "raft/net/transport_internal.h"
 
@@ -15,6 +17,9 @@ enum {
     TLS_CHUNK_BYTES = 4 * SECURE_RECORD,
     /* Such writes per turn of the loop; they take less than a millisecond. */
     TLS_WRITES_MAX = 16,
+    /* So many bytes do not wait for the end of the turn. */
+    GATHERED_BYTES = 64 * 1024,
+    PIECES_MAX = 1 + BOUND_APPEND_ENTRIES,
 };
 
 /* A queued frame, with references to its buffers. */
@@ -22,14 +27,13 @@ struct outgoing {
     uv_write_t request;
     struct channel *channel;
     size_t bytes;
-    /* Only with TLS: */
-    struct outgoing *next;
-    uv_buf_t *pieces; /* Owned. */
+    struct outgoing *next; /* In the queue, or in the same write. */
+    uv_buf_t *pieces;
     unsigned pieces_count;
     unsigned piece; /* The first that is not fully encrypted. */
     unsigned references_count;
     struct buffer *references[];
-    /* Header and fields follow them. */
+    /* The pieces, the header and the fields follow them. */
 };
 
 static void free_outgoing(struct outgoing *outgoing)
@@ -80,8 +84,11 @@ static void on_written(uv_write_t *request, int status)
 {
     struct outgoing *outgoing = (struct outgoing *)(void *)request;
     struct channel *channel = outgoing->channel;
-    channel->queued_bytes -= outgoing->bytes;
-    free_outgoing(outgoing);
+    for (struct outgoing *next; outgoing != NULL; outgoing = next) {
+        next = outgoing->next;
+        channel->queued_bytes -= outgoing->bytes;
+        free_outgoing(outgoing);
+    }
     if (status < 0)
         channel_broken(channel, status);
 }
@@ -117,13 +124,32 @@ static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces, unsigned co
     return 0;
 }
 
+/* Writes the first frames of the queue, as many as one write takes. */
+static void write_plain(struct write_queue *queue)
+{
+    uv_buf_t pieces[PIECES_MAX];
+    unsigned count = 0;
+    struct outgoing *first = queue->first;
+    struct outgoing *last;
+    do {
+        last = queue->first;
+        memcpy(pieces + count, last->pieces, last->pieces_count * sizeof *pieces);
+        count += last->pieces_count;
+        queue->first = last->next;
+    } while (queue->first != NULL && count + queue->first->pieces_count <= PIECES_MAX);
+    last->next = NULL;
+    int rc = write_pieces(first, pieces, count);
+    /* The frames are lost, as if the connection had broken just afterwards. */
+    if (rc != 0)
+        on_written(&first->request, rc);
+}
+
 /* --- With TLS --- */
 
 static void drop_first(struct channel *channel)
 {
-    struct outgoing *first = channel->tls_queue.first;
-    channel->tls_queue.first = first->next;
-    free(first->pieces);
+    struct outgoing *first = channel->queue.first;
+    channel->queue.first = first->next;
     free_outgoing(first);
 }
 
@@ -142,7 +168,7 @@ static struct slice take_record(struct channel *channel, uint8_t room[SECURE_REC
 {
     struct outgoing *first;
     size_t length = 0;
-    while (length < SECURE_RECORD && (first = channel->tls_queue.first) != NULL) {
+    while (length < SECURE_RECORD && (first = channel->queue.first) != NULL) {
         if (first->piece == first->pieces_count) {
             drop_first(channel);
             continue;
@@ -179,8 +205,8 @@ static int write_encrypted(struct channel *channel);
 static void on_encrypted_written(uv_write_t *request, int status)
 {
     struct channel *channel = request->data;
-    channel->queued_bytes -= channel->tls_queue.writing_bytes;
-    channel->tls_queue.writing_bytes = 0;
+    channel->queued_bytes -= channel->queue.writing_bytes;
+    channel->queue.writing_bytes = 0;
     if (status == 0 && channel->state == CHANNEL_OPEN)
         status = write_encrypted(channel);
     if (status < 0)
@@ -190,7 +216,7 @@ static void on_encrypted_written(uv_write_t *request, int status)
 static int write_encrypted(struct channel *channel)
 {
     uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
-    for (unsigned i = 1; channel->tls_queue.writing_bytes == 0; i++) {
+    for (unsigned i = 1; channel->queue.writing_bytes == 0; i++) {
         ssize_t result = encrypt_some(channel);
         if (result <= 0)
             return (int)result;
@@ -204,34 +230,20 @@ static int write_encrypted(struct channel *channel)
             channel->queued_bytes -= plain;
             continue;
         }
-        channel->tls_queue.writing_bytes = plain;
-        channel->tls_queue.request.data = channel;
-        return uv_write(&channel->tls_queue.request, stream, &piece, 1, on_encrypted_written);
+        channel->queue.writing_bytes = plain;
+        channel->queue.request.data = channel;
+        return uv_write(&channel->queue.request, stream, &piece, 1, on_encrypted_written);
     }
     return 0;
 }
 
-static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces, unsigned count)
-{
-    struct tls_queue *tls_queue = &outgoing->channel->tls_queue;
-    outgoing->pieces = memory_new(count * sizeof *pieces);
-    memcpy(outgoing->pieces, pieces, count * sizeof *pieces);
-    outgoing->pieces_count = count;
-    outgoing->piece = 0;
-    outgoing->next = NULL;
-    if (tls_queue->first == NULL)
-        tls_queue->first = outgoing;
-    else
-        tls_queue->last->next = outgoing;
-    tls_queue->last = outgoing;
-    return write_encrypted(outgoing->channel);
-}
+/* --- Both --- */
 
 void channel_forget_writes(struct channel *channel)
 {
-    while (channel->tls_queue.first != NULL)
+    while (channel->queue.first != NULL)
         drop_first(channel);
-    channel->tls_queue = (struct tls_queue){0};
+    channel->queue = (struct write_queue){0};
     channel->queued_bytes = 0;
 }
 
@@ -246,37 +258,58 @@ size_t channel_unacknowledged(const struct channel *channel)
     return channel->secure == NULL ? there : there + channel->queued_bytes;
 }
 
-/* --- Both --------------------------------------------------------------- */
+void channel_flush(struct channel *channel)
+{
+    uv_idle_stop(&channel->turn_end);
+    if (channel->secure == NULL) {
+        while (channel->state == CHANNEL_OPEN && channel->queue.first != NULL)
+            write_plain(&channel->queue);
+        return;
+    }
+    int rc = channel->state == CHANNEL_OPEN ? write_encrypted(channel) : 0;
+    if (rc != 0)
+        channel_broken(channel, rc);
+}
+
+static void on_turn_end(uv_idle_t *turn_end)
+{
+    channel_flush(turn_end->data);
+}
+
+static struct outgoing *outgoing_new(struct channel *channel, const struct frame *frame,
+                                     const struct frame_size *size)
+{
+    unsigned references =
+        frame->type == FRAME_APPEND_ENTRIES ? frame->message.append_entries.n_entries : 1;
+    struct outgoing *outgoing =
+        memory_new(sizeof *outgoing + references * sizeof *outgoing->references +
+                   (1 + references) * sizeof *outgoing->pieces + size->head);
+    *outgoing = (struct outgoing){.channel = channel,
+                                  .bytes = size->head + size->payload,
+                                  .pieces = (void *)(outgoing->references + references)};
+    uint8_t *head = (uint8_t *)(outgoing->pieces + 1 + references);
+    frame_encode(frame, size, head);
+    outgoing->pieces_count = list_pieces(outgoing, frame, size, head, outgoing->pieces);
+    return outgoing;
+}
 
 void channel_write(struct channel *channel, const struct frame *frame,
                    const struct frame_size *size)
 {
-    uv_buf_t pieces[1 + BOUND_APPEND_ENTRIES];
-    struct outgoing *outgoing;
     struct transport_statistics *statistics = &channel->peer->transport->statistics;
-    unsigned references =
-        frame->type == FRAME_APPEND_ENTRIES ? frame->message.append_entries.n_entries : 1;
-    size_t fixed = sizeof *outgoing + references * sizeof *outgoing->references;
-    outgoing = memory_new(fixed + size->head);
-    outgoing->channel = channel;
-    outgoing->bytes = size->head + size->payload;
-    outgoing->references_count = 0;
-    uint8_t *head = (uint8_t *)outgoing + fixed;
-    frame_encode(frame, size, head);
-    unsigned count = list_pieces(outgoing, frame, size, head, pieces);
+    struct outgoing *outgoing = outgoing_new(channel, frame, size);
+    if (channel->queue.first == NULL)
+        channel->queue.first = outgoing;
+    else
+        channel->queue.last->next = outgoing;
+    channel->queue.last = outgoing;
     channel->pinged = frame->type == FRAME_PING;
     channel->queued_bytes += outgoing->bytes;
     channel->pushed_bytes += outgoing->bytes;
     statistics->frames_sent++;
     statistics->bytes_sent += outgoing->bytes;
-    if (channel->secure != NULL) {
-        int rc = queue_pieces(outgoing, pieces, count);
-        if (rc != 0)
-            channel_broken(channel, rc);
-        return;
-    }
-    int rc = write_pieces(outgoing, pieces, count);
-    /* The frame is lost, as if the connection had broken just afterwards. */
-    if (rc != 0)
-        on_written(&outgoing->request, rc);
+    if (channel->kind == CHANNEL_CALLS && channel->queued_bytes < GATHERED_BYTES)
+        uv_idle_start(&channel->turn_end, on_turn_end);
+    else
+        channel_flush(channel);
 }

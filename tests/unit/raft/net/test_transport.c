@@ -3,6 +3,7 @@
 #include "tests/unit/raft/pair.h"
 
 #include "base/bounds.h"
+#include "raft/net/transport_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +26,7 @@ static void test_frames_arrive_whole_and_in_order(void **state)
     for (unsigned i = 0; i < 600; i++) {
         /* Around the staging room's size, and small and large ones. */
         size_t length = i % 3 == 0   ? (size_t)rand_r(&seed) % 300
-                        : i % 3 == 1 ? 3900 + (size_t)rand_r(&seed) % 400
+                        : i % 3 == 1 ? INBOUND_STAGING - 200 + (size_t)rand_r(&seed) % 400
                                      : (size_t)rand_r(&seed) % 300000;
         send_some(&one, TWO, length);
         send_some(&two, ONE, length);
@@ -40,6 +41,32 @@ static void test_frames_arrive_whole_and_in_order(void **state)
                                                            one.sent[CHANNEL_CALLS]);
     assert_int_equal(figures_of(&one).frames_dropped, 0);
     assert_int_equal(one.disconnects + two.disconnects, 0);
+}
+
+/* Some turns have more pieces, or more bytes, than one write takes. */
+static void test_calls_of_one_turn_arrive_in_order(void **state)
+{
+    (void)state;
+    meet();
+    for (unsigned turn = 0; turn < 30; turn++) {
+        size_t most = (size_t)1 << rand_r(&seed) % 12;
+        for (int left = rand_r(&seed) % 1500; left >= 0; left--)
+            assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, (size_t)rand_r(&seed) % most),
+                             0);
+        run_until_all_arrived();
+    }
+    assert_int_equal(one.disconnects + two.disconnects, 0);
+}
+
+/* Such as the answer that tells a member of its removal. */
+static void test_a_call_arrives_although_its_channel_closes(void **state)
+{
+    (void)state;
+    meet();
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, 10), 0);
+    transport_remove_peer(one.transport, TWO);
+    run_until_all_arrived();
+    assert_int_equal(two.received[CHANNEL_CALLS], 1);
 }
 
 static void test_the_largest_entry_arrives(void **state)
@@ -463,6 +490,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_LOOP(test_frames_arrive_whole_and_in_order),
+        ON_LOOP(test_calls_of_one_turn_arrive_in_order),
+        ON_LOOP(test_a_call_arrives_although_its_channel_closes),
         ON_LOOP(test_the_largest_entry_arrives),
         ON_LOOP(test_payloads_are_lent_not_copied),
         ON_LOOP(test_a_receiver_may_keep_what_came),
@@ -485,6 +514,8 @@ int main(void)
         ON_LOOP(test_a_slow_peer_is_kept),
         ON_LOOP(test_a_listener_that_speaks_is_cut),
         WITH_TLS(test_frames_arrive_whole_and_in_order),
+        WITH_TLS(test_calls_of_one_turn_arrive_in_order),
+        WITH_TLS(test_a_call_arrives_although_its_channel_closes),
         WITH_TLS(test_the_largest_entry_arrives),
         WITH_TLS(test_payloads_are_lent_not_copied),
         WITH_TLS(test_a_receiver_may_keep_what_came),
