@@ -41,6 +41,7 @@ static bool has_expired(const struct store *store, uint64_t until_ms, struct agi
 static int forget(struct store *store, struct slice key, uint64_t until_ms, struct error *error)
 {
     struct key time_key = key_of_idempotency_time(until_ms, key);
+    store->oldest_key_until_ms = 0;
     int rc = record_delete(&store->transaction, DATABASE_IDEMPOTENCY, key, error);
     if (rc == 0)
         rc = record_delete(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key),
@@ -70,6 +71,8 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key, st
 
 static int forget_expired(struct store *store, struct aging aging, struct error *error)
 {
+    if (!has_expired(store, store->oldest_key_until_ms, aging))
+        return 0;
     for (int i = 0; i < EXPIRED_A_REQUEST; i++) {
         struct key time_key;
         struct slice key;
@@ -80,6 +83,8 @@ static int forget_expired(struct store *store, struct aging aging, struct error 
         rc = key_read_idempotency_time(key_slice(&time_key), &until_ms, &key);
         if (rc != 0)
             return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key));
+        if (until_ms <= aging.now_ms + IDEMPOTENCY_KEPT_MS) /* No new key can come before it. */
+            store->oldest_key_until_ms = until_ms;
         if (!has_expired(store, until_ms, aging))
             return 0;
         rc = forget(store, key, until_ms, error);

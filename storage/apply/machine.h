@@ -104,6 +104,7 @@ struct store {
     bool hash_waits; /* The deferred writes will change the state hash. */
     struct idempotency_index idempotency_index;
     uint64_t idempotency_keys_max;
+    uint64_t oldest_key_until_ms;   /* Of the first row of `idem_time`; 0: not known. */
     uint64_t idempotency_window_ms; /* Of the current command. */
     struct global_row global;
     struct global_row global_written; /* As stored in LMDB. */

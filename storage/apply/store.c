@@ -11,6 +11,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* ---- Open ---- */
 
@@ -313,14 +314,18 @@ int store_apply(struct store *store, uint64_t index, struct slice entry, struct 
 
 static int prepare_commit(struct store *store, struct error *error)
 {
+    uint64_t keys = 0;
     int rc = settlements_flush(&store->settlements, &store->transaction, machine_scratch(store),
                                store->applied_index, error);
     if (rc == 0)
         rc = settlements_sweep(store, error);
+    if (rc == 0 && store->idempotency_index.waiting > 0)
+        rc = record_count(&store->transaction, DATABASE_IDEMPOTENCY_TIME, &keys, error);
+    keys = MAX(store->idempotency_keys_max, MIN(keys, BOUND_IDEMPOTENCY_KEYS_GROWN));
     if (rc == 0)
         rc = idempotency_index_flush(&store->idempotency_index, &store->transaction,
-                                     store->idempotency_keys_max / BOUND_IDEMPOTENCY_KEYS_A_HINT,
-                                     machine_scratch(store), error);
+                                     keys / BOUND_IDEMPOTENCY_KEYS_A_HINT, machine_scratch(store),
+                                     error);
     if (rc == 0)
         rc = meta_put_applied(store, error);
     return rc == 0 ? 0

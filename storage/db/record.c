@@ -550,6 +550,26 @@ int cursor_previous(struct cursor *cursor, struct error *error)
     return move(cursor, MDB_PREV, error);
 }
 
+int cursor_put(struct cursor *cursor, struct slice key, struct slice content, bool exists,
+               struct error *error)
+{
+    struct transaction *transaction = cursor->transaction;
+    MDB_val at = val_of(key);
+    MDB_val value = {.mv_size = content.length + RECORD_CHECK_SIZE};
+    int rc =
+        exists ? check_removal(transaction, cursor->database, key, cursor_value(cursor), error) : 0;
+    if (rc != 0)
+        return rc;
+    if (exists)
+        count_out(transaction, cursor->database, cursor->term);
+    rc = mdb_cursor_put(cursor->cursor, &at, &value, MDB_RESERVE | (exists ? 0 : MDB_NOOVERWRITE));
+    if (rc != 0)
+        return lmdb_error(transaction, error, rc, cursor->database, key);
+    memcpy(value.mv_data, content.data, content.length);
+    record_seal(transaction, cursor->database, key, value.mv_data, content.length);
+    return 0;
+}
+
 int cursor_delete(struct cursor *cursor, struct error *error)
 {
     int rc = check_removal(cursor->transaction, cursor->database, cursor->key, cursor_value(cursor),

@@ -119,6 +119,10 @@ int cursor_open_lenient(struct transaction *transaction, enum database database,
 int cursor_check(const struct cursor *cursor, struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
+/* Writes a record near the cursor, which saves most of the search. If the key exists, the cursor
+ * must be at it. Afterwards it can only seek. */
+int cursor_put(struct cursor *cursor, struct slice key, struct slice content, bool exists,
+               struct error *error);
 /* Deletes the current record; cursor_next() then moves to the one after it. */
 int cursor_delete(struct cursor *cursor, struct error *error);
 

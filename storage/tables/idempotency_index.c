@@ -13,7 +13,8 @@ enum {
     BUCKET_SHIFT = 14, /* A bucket fits a page up to 100 million keys. */
     GROUP_SHIFT = 24,
     STORED_HINT_SIZE = sizeof(uint64_t),
-    KEPT_CAPACITY = 1024, /* A larger group, of an index that was rebuilt, is freed. */
+    FILTER_BYTES = 1024,
+    KEPT_CAPACITY = 4096, /* A larger group, of an index that was rebuilt, is freed. */
 };
 
 static uint32_t hash_of(const struct idempotency_index *index, struct slice key)
@@ -38,11 +39,27 @@ static DEFINE_DECODER(state_decode, struct idempotency_index, state_serialize)
 
 /* ---- Hints in memory ---- */
 
+static void filter_add(struct hint_group *group, uint32_t hash)
+{
+    if (group->filter == NULL)
+        group->filter = memory_new_zeroed(1, FILTER_BYTES);
+    group->filter[hash / 8 % FILTER_BYTES] |= (uint8_t)(1u << hash % 8);
+}
+
+/* Returns how many of the group's hints must be compared with this hash: all or none. */
+static size_t candidates(const struct hint_group *group, uint32_t hash)
+{
+    bool may_have =
+        group->count > 0 && (group->filter[hash / 8 % FILTER_BYTES] >> hash % 8 & 1) != 0;
+    return may_have ? group->count : 0;
+}
+
 static void hint_add(struct idempotency_index *index, struct hint hint)
 {
     struct hint_group *group = &index->groups[hint.hash >> GROUP_SHIFT];
     group->hints = memory_grow(group->hints, &group->capacity, group->count, sizeof hint);
     group->hints[group->count++] = hint;
+    filter_add(group, hint.hash);
     index->waiting++;
 }
 
@@ -65,7 +82,7 @@ bool idempotency_index_may_be_recent(const struct idempotency_index *index, stru
 {
     uint32_t hash = hash_of(index, key);
     const struct hint_group *group = &index->groups[hash >> GROUP_SHIFT];
-    for (size_t i = 0; i < group->count; i++)
+    for (size_t i = 0, count = candidates(group, hash); i < count; i++)
         if (group->hints[i].hash == hash)
             return true;
     return false;
@@ -73,8 +90,10 @@ bool idempotency_index_may_be_recent(const struct idempotency_index *index, stru
 
 void idempotency_index_close(struct idempotency_index *index)
 {
-    for (int i = 0; i < HINT_GROUPS; i++)
+    for (int i = 0; i < HINT_GROUPS; i++) {
         free(index->groups[i].hints);
+        free(index->groups[i].filter);
+    }
     *index = (struct idempotency_index){0};
 }
 
@@ -179,7 +198,7 @@ int idempotency_index_find(const struct idempotency_index *index, struct transac
     int rc = record_get(transaction, DATABASE_IDEMPOTENCY_HASH, key_slice(&bucket), &stored, error);
     if (rc == ERR_NOT_FOUND || record_is_lost(transaction, rc))
         rc = 0;
-    for (size_t i = 0; rc == 0 && i < group->count; i++)
+    for (size_t i = 0, count = candidates(group, hash); rc == 0 && i < count; i++)
         if (group->hints[i].hash == hash)
             rc = follow(transaction, key, group->hints[i].until_ms, ret_row, error);
     for (size_t at = 0; rc == 0 && at + STORED_HINT_SIZE <= stored.length; at += STORED_HINT_SIZE) {
@@ -213,27 +232,29 @@ static uint64_t oldest_ms(struct transaction *transaction)
     return until_ms;
 }
 
-static int bucket_write(const struct flush *flush, const struct hint *hints, size_t count)
+static int bucket_write(const struct flush *flush, struct cursor *cursor, const struct hint *hints,
+                        size_t count)
 {
     struct key key = key_of_bucket(hints->hash);
     struct encoder *out = flush->scratch;
-    struct slice stored = {0};
     out->length = 0;
     for (size_t i = 0; i < count; i++)
         if (hints[i].until_ms >= flush->oldest_ms)
             encoder_u64(out, hints[i].until_ms << TAG_BITS | (uint16_t)hints[i].hash);
     if (out->length == 0)
         return 0;
-    int rc = record_get(flush->transaction, DATABASE_IDEMPOTENCY_HASH, key_slice(&key), &stored,
-                        flush->error);
+    int rc = cursor_seek_back(cursor, key_slice(&key), flush->error);
+    bool exists = rc == 0 && slice_equal(cursor->key, key_slice(&key));
     /* A damaged bucket stays so. Written anew, it would say that the lost keys are new. */
-    if (rc != 0 && rc != ERR_NOT_FOUND)
-        return rc == ERR_CORRUPT ? 0 : rc;
+    if (rc == ERR_CORRUPT || (exists && cursor->damaged))
+        return 0;
+    if (rc != 0 && rc != ERR_END)
+        return rc;
+    struct slice stored = exists ? cursor->content : slice_of(NULL, 0);
     for (size_t at = 0; at + STORED_HINT_SIZE <= stored.length; at += STORED_HINT_SIZE)
         if (get_u64(stored.data + at) >> TAG_BITS >= flush->oldest_ms)
             encoder_u64(out, get_u64(stored.data + at));
-    return record_put(flush->transaction, DATABASE_IDEMPOTENCY_HASH, key_slice(&key),
-                      encoder_slice(out), flush->error);
+    return cursor_put(cursor, key_slice(&key), encoder_slice(out), exists, flush->error);
 }
 
 static int by_hash(const void *a, const void *b)
@@ -246,15 +267,18 @@ static int by_hash(const void *a, const void *b)
 static int group_write(const struct flush *flush, struct hint_group *group)
 {
     struct hint *hints = group->hints;
-    int rc = 0;
+    struct cursor cursor;
+    int rc = cursor_open(flush->transaction, DATABASE_IDEMPOTENCY_HASH, &cursor, flush->error);
+    cursor.lenient = true;
     if (group->count > 1)
         qsort(hints, group->count, sizeof *hints, by_hash);
     for (size_t begin = 0, end = 0; rc == 0 && begin < group->count; begin = end) {
         while (end < group->count &&
                hints[end].hash >> BUCKET_SHIFT == hints[begin].hash >> BUCKET_SHIFT)
             end++;
-        rc = bucket_write(flush, hints + begin, end - begin);
+        rc = bucket_write(flush, &cursor, hints + begin, end - begin);
     }
+    cursor_close(&cursor);
     group->written = group->count;
     return rc;
 }
@@ -294,6 +318,10 @@ void idempotency_index_committed(struct idempotency_index *index)
         group->count -= group->written;
         memmove(group->hints, group->hints + group->written, group->count * sizeof *group->hints);
         group->written = 0;
+        free(group->filter);
+        group->filter = NULL;
+        for (size_t i = 0; i < group->count; i++)
+            filter_add(group, group->hints[i].hash);
         if (group->count == 0 && group->capacity > KEPT_CAPACITY) {
             free(group->hints);
             *group = (struct hint_group){.mark_ms = group->mark_ms};

@@ -30,6 +30,7 @@ struct hint {
 
 struct hint_group {
     struct hint *hints; /* Those that wait. */
+    uint8_t *filter;    /* Has a bit for the end of each of their hashes; NULL without hints. */
     size_t count;
     size_t capacity;
     size_t written; /* The first so many are in the commit under way. */
