@@ -64,6 +64,7 @@ def print_comparison(connections, bulk, rows):
         cells.append(format_ratio(ratios))
     for side in (theirs, ours):
         cells.append(f"{statistics.median(row[4] for row in side):.2f}")
+    cells.append(format_ratio([a[3] * a[4] / (b[3] * b[4]) for a, b in rows]))
     what = f"bulk of {bulk}" if bulk else "single"
     print(f"| {what} | {connections} | {' | '.join(cells)} |", flush=True)
 
@@ -95,9 +96,9 @@ def compare(arguments, sides):
     print(
         "| requests | connections | msg/s: against | this | ratio "
         "| CPU µs/msg: against | this | ratio | the loop's: against | this | ratio "
-        "| p50 µs: against | this | ratio | p99/p50: against | this |"
+        "| p50 µs: against | this | ratio | p99/p50: against | this | p99: ratio |"
     )
-    print("|---" * 16 + "|")
+    print("|---" * 17 + "|")
     for (connections, bulk), *turns in zip(chosen_rows(arguments), *rounds):
         print_comparison(connections, bulk, turns[0] + turns[1])
 

@@ -1,9 +1,10 @@
 """Three servers of NATS with a stream that is replicated to all. The settings are the
 defaults: a message is acknowledged once a majority has taken it, and synced to disk
-within two minutes."""
+within two minutes. With `synced` it is synced first, which needs NATS 2.10."""
 
 import json
 import socket
+import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
@@ -14,22 +15,29 @@ STREAM = "bench"
 CONFIGURATION = """
 server_name: "{name}"
 listen: "127.0.0.1:{client}"
-jetstream {{ store_dir: "{place}" }}
+jetstream {{ store_dir: "{place}"{sync} }}
 cluster {{ name: "bench", listen: "127.0.0.1:{peer}", routes: [{routes}] }}
 """
 
 
 class JetStream(Peers):
-    def __init__(self, parent: str | None, free_port: Callable[[], int]) -> None:
+    def __init__(
+        self, parent: str | None, free_port: Callable[[], int], synced: bool = False
+    ) -> None:
         super().__init__("nats-server", "nats-server", parent)
+        printed = subprocess.check_output([self.binary, "--version"], text=True)
+        self.version = printed.split()[-1].removeprefix("v")
+        self.can_sync = [int(part) for part in self.version.split(".")[:2]] >= [2, 10]
+        sync = ', sync_interval: "always"' if synced else ""
         clients = {f"s{number}": free_port() for number in range(MEMBERS)}
         peers = [free_port() for _ in range(MEMBERS)]
         routes = ", ".join(f'"nats://127.0.0.1:{peer}"' for peer in peers)
         for (name, client), peer in zip(clients.items(), peers):
             settings = self.place / f"{name}.conf"
+            place = self.place / name
             settings.write_text(
                 CONFIGURATION.format(
-                    name=name, client=client, peer=peer, routes=routes, place=self.place / name
+                    name=name, client=client, peer=peer, routes=routes, place=place, sync=sync
                 )
             )
             self.start("--config", str(settings))

@@ -1,6 +1,6 @@
 """The whole job on three nodes: messages with keys, attributes and idempotency keys arrive through
 any node, and are delivered with a signature. Each row adds one thing. With --against, both
-programs' clusters take turns."""
+programs' clusters take turns. So do JetStream and the first program."""
 
 import argparse
 import base64
@@ -12,15 +12,19 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
 from typing import NamedTuple
 
 import jetstream
 from backlog import PAYLOAD_BYTES, TOOLS, FastReceiver, add_publisher, add_topic, build
 from compare import format_ratio
 from job_writes import add_keys, bench_writes, keys_flag, programs
-from nodes import TOPIC, Cluster, Node, free_port
+from nodes import MEMBERS, TOPIC, Cluster, Node, free_port
 
-PARTS = ("rates", "jetstream", "writes")
+PARTS = ("rates", "jetstream", "keys", "writes")
+USUAL_KEYS = 1_000_000
 CONNECTIONS = 256
 IN_FLIGHT = 1024
 TURN_SECONDS = 5
@@ -36,11 +40,12 @@ class Load(NamedTuple):
     searched: bool = False
 
 
+WHOLE_JOB = Load("and delivered, signed: **the whole job**", 2, DELIVERED_TOPIC)
 LOADS = (
     Load("bare messages to the leader", 0),
     Load("through any node, with a key and two attributes", 1),
     Load("and an `Idempotency-Key`", 2),
-    Load("and delivered, signed: **the whole job**", 2, DELIVERED_TOPIC),
+    WHOLE_JOB,
     Load("and searched; p99 is the search's", 2, DELIVERED_TOPIC, searched=True),
 )
 
@@ -68,11 +73,15 @@ def read_figures(output: str) -> dict[str, float]:
 
 def search_p99_ms(node: Node, load: subprocess.Popen[str]) -> float:
     took = []
+    incomplete = 0
     while load.poll() is None:
         began = time.monotonic()
-        node.get(f"/api/messages?topic={DELIVERED_TOPIC}&key=c{random.randrange(10**6)}")
+        page = node.get(f"/api/messages?topic={DELIVERED_TOPIC}&key=c{random.randrange(10**6)}")
         took.append(time.monotonic() - began)
+        incomplete += not page["complete"]
         time.sleep(SEARCH_GAP_SECONDS)
+    if incomplete:
+        print(f"bench: {node.binary}: {incomplete} of {len(took)} pages are cut", file=sys.stderr)
     return sorted(took)[len(took) * 99 // 100] * 1000
 
 
@@ -115,51 +124,98 @@ def print_row(name: str, sides: list[list[Figures]]) -> None:
     print(f"| {name} | {' | '.join(cells)} |", flush=True)
 
 
+def print_head(title: str, against: str | None) -> None:
+    heads = [title, "messages/s", "CPU µs", "p99 ms"]
+    if against:
+        heads += [f"rate against {against}", "CPU", "p99"]
+    print(f"\n| {' | '.join(heads)} |\n{'|---' * len(heads)}|")
+
+
+@contextlib.contextmanager
+def prepared(
+    arguments: argparse.Namespace, binary: Path, keys: int, count: int = MEMBERS
+) -> Iterator[Cluster]:
+    flags = [keys_flag(arguments), *arguments.flags]
+    with (
+        contextlib.closing(Cluster(binary, arguments.data_dir, flags, count)) as cluster,
+        contextlib.closing(FastReceiver(cluster.leader.place)) as receiver,
+    ):
+        add_topic(cluster.leader, DELIVERED_TOPIC)
+        options = {"active": True, "secret": SECRET, "max_in_flight": IN_FLIGHT}
+        add_publisher(cluster.leader, DELIVERED_TOPIC, receiver.url(), **options)
+        add_keys(cluster.leader, keys)
+        yield cluster
+
+
+def take_turns(seconds: int, sides: Sequence[Callable[[], Figures]]) -> list[list[Figures]]:
+    found: list[list[Figures]] = [[] for _ in sides]
+    for turn in range(max(1, seconds // TURN_SECONDS)):
+        for number in sorted(range(len(sides)), reverse=turn % 2 == 1):
+            found[number].append(sides[number]())
+    return found
+
+
 def bench_rates(arguments: argparse.Namespace) -> None:
+    print_head(f"beside {arguments.keys:,} keys", arguments.against and "the other")
     with contextlib.ExitStack() as stack:
-        clusters = []
-        for binary in programs(arguments):
-            cluster = Cluster(binary, arguments.data_dir, [keys_flag(arguments), *arguments.flags])
-            stack.callback(cluster.close)
-            leader = cluster.leader
-            receiver = FastReceiver(leader.place)
-            stack.callback(receiver.close)
-            add_topic(leader, DELIVERED_TOPIC)
-            options = {"active": True, "secret": SECRET, "max_in_flight": IN_FLIGHT}
-            add_publisher(leader, DELIVERED_TOPIC, receiver.url(), **options)
-            add_keys(leader, arguments.keys)
-            clusters.append(cluster)
+        clusters = [
+            stack.enter_context(prepared(arguments, binary, arguments.keys))
+            for binary in programs(arguments)
+        ]
         for load in LOADS:
-            sides: dict[Cluster, list[Figures]] = {cluster: [] for cluster in clusters}
-            for turn in range(max(1, arguments.seconds // TURN_SECONDS)):
-                for cluster in clusters if turn % 2 == 0 else clusters[::-1]:
-                    sides[cluster].append(measure(cluster, load))
-            print_row(load.name, list(sides.values()))
+            sides = [partial(measure, cluster, load) for cluster in clusters]
+            print_row(load.name, take_turns(arguments.seconds, sides))
+
+
+def measure_jetstream(parent: str | None, synced: bool) -> Figures:
+    """Each turn has new servers: what the last one left unacknowledged would block the consumer."""
+    with contextlib.closing(jetstream.JetStream(parent, free_port, synced)) as servers:
+        program = build(servers.place, "jetstream_publish")
+        servers.add_consumer(IN_FLIGHT)
+        words = [servers.port, CONNECTIONS, TURN_SECONDS, PAYLOAD_BYTES, "job"]
+        cpu = servers.cpu_seconds()
+        found = read_figures(subprocess.check_output([program, *map(str, words)], text=True))
+        cpu_us = (servers.cpu_seconds() - cpu) / servers.messages() * 1e6
+        return Figures(servers.acknowledged() / found["seconds"], cpu_us, found["p99_us"] / 1000)
 
 
 def bench_jetstream(arguments: argparse.Namespace) -> None:
     with contextlib.closing(jetstream.JetStream(arguments.data_dir, free_port)) as servers:
-        program = build(servers.place, "jetstream_publish")
-        servers.add_consumer(IN_FLIGHT)
-        words = [servers.port, CONNECTIONS, arguments.seconds, PAYLOAD_BYTES, "job"]
-        cpu = servers.cpu_seconds()
-        found = read_figures(subprocess.check_output([program, *map(str, words)], text=True))
-        cpu_us = (servers.cpu_seconds() - cpu) / servers.messages() * 1e6
-        figures = Figures(servers.acknowledged() / found["seconds"], cpu_us, found["p99_us"] / 1000)
-        print_row("JetStream, with message ids and an acknowledging consumer", [[figures]])
+        name = f"JetStream {servers.version}"
+    sides = {name: partial(measure_jetstream, arguments.data_dir, False)}
+    if servers.can_sync:
+        sides["with `sync_interval: always`"] = partial(measure_jetstream, arguments.data_dir, True)
+    else:
+        print(f"bench: {name} cannot sync each message: put 2.10 or newer in PATH", file=sys.stderr)
+    with contextlib.ExitStack() as stack:
+        for binary in programs(arguments):
+            cluster = stack.enter_context(prepared(arguments, binary, arguments.keys))
+            settle(cluster)
+            sides[str(binary)] = partial(measure, cluster, WHOLE_JOB)
+        found = take_turns(arguments.seconds, list(sides.values()))
+    print_head("the whole job", "the first row")
+    for title, turns in zip(sides, found, strict=True):
+        print_row(title, [turns, found[0]])
+
+
+def bench_keys(arguments: argparse.Namespace) -> None:
+    with (
+        prepared(arguments, arguments.binary, arguments.keys, 1) as many,
+        prepared(arguments, arguments.binary, USUAL_KEYS, 1) as few,
+    ):
+        sides = [partial(measure, cluster, WHOLE_JOB) for cluster in (many, few)]
+        print_head("the whole job on one node", f"{USUAL_KEYS:,} keys")
+        print_row(f"beside {arguments.keys:,} keys", take_turns(arguments.seconds, sides))
+        print(f"\nIts heap is {many.leader.anonymous_mib():.0f} MiB.")
 
 
 def bench(arguments: argparse.Namespace) -> None:
     parts = arguments.job_part or PARTS
-    heads = ["messages/s", "CPU µs", "p99 ms"]
-    if arguments.against:
-        heads += ["rate against the other", "CPU", "p99"]
-    if parts != ["writes"]:
-        print(f"| beside {arguments.keys:,} keys | {' | '.join(heads)} |")
-        print("|---" * (len(heads) + 1) + "|")
     if "rates" in parts:
         bench_rates(arguments)
     if "jetstream" in parts:
         bench_jetstream(arguments)
+    if "keys" in parts and (arguments.job_part or arguments.keys != USUAL_KEYS):
+        bench_keys(arguments)
     if "writes" in parts:
         bench_writes(arguments)
