@@ -131,11 +131,24 @@ static int open_step(struct stream *stream, uint64_t before)
     return ERR_END;
 }
 
+/* This and ids_above() drop the ids that they have passed. */
+static int ids_step(struct stream *stream, uint64_t before)
+{
+    for (; stream->id_count > 0; stream->id_count--, stream->ids++) {
+        stream->number = stream->ids[0];
+        if (stream->number < before)
+            return 0;
+    }
+    return ERR_END;
+}
+
 static int kind_step(struct stream *stream, uint64_t before, struct error *error)
 {
     switch (stream->kind) {
     case STREAM_BODIES:
         return bodies_step(stream, before, error);
+    case STREAM_IDS:
+        return ids_step(stream, before);
     case STREAM_LOG:
         return log_step(stream, before, error);
     case STREAM_NUMBERS:
@@ -231,6 +244,16 @@ static int open_above(struct stream *stream, uint64_t after)
     return ERR_END;
 }
 
+static int ids_above(struct stream *stream, uint64_t after)
+{
+    for (; stream->id_count > 0; stream->id_count--) {
+        stream->number = stream->ids[stream->id_count - 1];
+        if (stream->number > after)
+            return 0;
+    }
+    return ERR_END;
+}
+
 static int step_up(struct stream *stream, uint64_t after, struct error *error)
 {
     int rc = ERR_END;
@@ -244,6 +267,8 @@ static int step_up(struct stream *stream, uint64_t after, struct error *error)
         rc = seek_above(stream, after, &stream->number, error);
     else if (stream->kind == STREAM_OPEN)
         rc = open_above(stream, after);
+    else if (stream->kind == STREAM_IDS)
+        rc = ids_above(stream, after);
     else if (stream->kind == STREAM_BODIES)
         rc = bodies_above(stream, after, error);
     else
@@ -346,7 +371,7 @@ int streams_add(struct streams *streams, struct transaction *transaction, struct
     *kept = *stream;
     if (kept->kind == STREAM_BODIES)
         rc = body_reader_open(transaction, &kept->bodies, error);
-    else if (kept->kind != STREAM_OPEN)
+    else if (kept->kind != STREAM_OPEN && kept->kind != STREAM_IDS)
         rc = cursor_open(transaction, database, &kept->cursor, error);
     /* It also meets records of other prefixes. Damage in the index must fail the search. */
     kept->cursor.lenient = kept->kind != STREAM_TERM;

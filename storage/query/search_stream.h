@@ -17,6 +17,7 @@
 
 enum stream_kind {
     STREAM_BODIES,  /* All messages. */
+    STREAM_IDS,     /* An array. */
     STREAM_LOG,     /* Positions of a topic; the prefix names it. */
     STREAM_NUMBERS, /* Keys that consist of the prefix and the number. */
     STREAM_OPEN,    /* A publisher's open positions. */
@@ -38,6 +39,8 @@ struct stream {
         struct term_run term;
     } run;
     const struct progress *progress;
+    const uint64_t *ids; /* Descending. */
+    size_t id_count;
 };
 
 /* Merged streams: a heap with the next number on top. */
@@ -49,7 +52,7 @@ struct streams {
 };
 
 /* Adds a stream that begins after `from`, unless it is empty. The caller sets its members from
- * `kind` to `prefix`, and `progress` for STREAM_OPEN. The transaction is the store's or the
+ * `kind` to `prefix`, `progress` for STREAM_OPEN, and `ids` for STREAM_IDS. The transaction is the store's or the
  * index's. */
 int streams_add(struct streams *streams, struct transaction *transaction, struct arena *arena,
                 const struct stream *stream, enum database database, uint64_t from,

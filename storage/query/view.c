@@ -25,6 +25,7 @@ int view_begin(struct store *store, struct view **ret_view, struct error *error)
 {
     struct view *view = memory_new_zeroed(1, sizeof *view);
     view->tally = &store->tally;
+    view->recent_terms = &store->term_feed.recent;
     int rc = transaction_begin(store->environment, false, &view->transaction, error);
     if (rc == 0)
         rc = read_applied(view, error);

@@ -10,8 +10,9 @@
 struct view {
     struct transaction transaction;
     struct applied_row applied;
-    struct publisher_tally *tally; /* The store's. */
-    struct body_reader bodies;     /* Opened at first use. */
+    struct publisher_tally *tally;           /* The store's. */
+    const struct recent_terms *recent_terms; /* The store's. */
+    struct body_reader bodies;               /* Opened at first use. */
     bool bodies_open;
 };
 

@@ -6,9 +6,9 @@
  *     a search reads the rows up to that id, and later messages one by one
  *
  * The index has every term (search_term.h) of every message up to the id `upto`. Later messages are
- * examined one by one, so a search is exact however far the index lags. Rows of removed messages do
- * no harm, and a sweep deletes them over time. The index belongs to this node: it is outside the
- * state hash and is never copied.
+ * found by recent_terms.h or examined one by one, so a search is exact however far the index lags.
+ * Rows of removed messages do no harm, and a sweep deletes them over time. The index belongs to this
+ * node: it is outside the state hash and is never copied.
  *
  * Its commits are not synced, because it can be rebuilt. It is discarded when it is opened after a
  * crash of the machine (DIR/state names the boot, or says that it was closed). The next step

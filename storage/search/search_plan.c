@@ -1,7 +1,8 @@
 /* Chooses the streams that a search reads. Together they hold every message that can match.
  *
  *     condition                streams
- *     a term of the index      its runs in each topic, and after `upto` those of the other conditions
+ *     a term of the index      its runs in each topic; after `upto` the recent terms, or else the
+ *                              streams of the other conditions
  *     a state with an index    `exs` and the open positions of each publisher
  *     an error                 `exc` of each publisher
  *     scheduled                `sid` of each topic
@@ -17,6 +18,9 @@
 #include "search_internal.h"
 
 #include "storage/tables/blocked.h"
+#include "storage/tables/recent_terms.h"
+
+#include <sys/param.h>
 
 static int scope_find(struct search *search, struct search_scope *scope, struct error *error)
 {
@@ -258,6 +262,51 @@ static int plan_rest(struct search *search, const struct search_scope *scope, st
     return plan_states(search, scope, error);
 }
 
+/* Adds the candidates among the newest messages, and lowers `last_id` to below those. */
+static int add_recent(struct search *search, const struct search_scope *scope, uint64_t hash,
+                      struct error *error)
+{
+    struct global_row global;
+    int rc = record_get_global(&search->view->transaction, &global, error);
+    if (rc != 0)
+        return rc;
+    const struct recent_query query = {.hash = hash,
+                                       .topics = scope->topics,
+                                       .topic_count = scope->count,
+                                       .after_id = search->first_id - 1,
+                                       .last_id = global.next_message_id - 1};
+    struct recent_found found =
+        recent_terms_find(search->view->recent_terms, &query, &search->arena);
+    const struct stream stream = {.kind = STREAM_IDS,
+                                  .floor = found.after_id + 1,
+                                  .ceiling = search->last_id,
+                                  .ids = found.ids,
+                                  .id_count = found.count};
+    search->last_id = MIN(search->last_id, found.after_id);
+    return streams_add(&search->streams, NULL, &search->arena, &stream, DATABASE_MESSAGE,
+                       stream_from(search->query), error);
+}
+
+/* A state or an error may lead to fewer of these messages than the term does. */
+static int plan_unindexed(struct search *search, const struct search_scope *scope,
+                          const struct search_choice *choice, struct error *error)
+{
+    const struct message_query *query = search->query;
+    uint64_t first_id = search->first_id;
+    uint64_t last_id = search->last_id;
+    int rc = 0;
+    search->first_id = MAX(first_id, search->index->upto + 1);
+    if (choice->pointer.length == 0 &&
+        (query->states == 0 || (query->states >> DELIVERY_DELIVERED & 1u) != 0) &&
+        !failure_filter_is_set(query->failure))
+        rc = add_recent(search, scope, choice->hash, error);
+    if (rc == 0)
+        rc = plan_rest(search, scope, error);
+    search->first_id = first_id;
+    search->last_id = last_id;
+    return rc;
+}
+
 int search_plan(struct search *search, struct error *error)
 {
     struct search_scope scope;
@@ -271,12 +320,5 @@ int search_plan(struct search *search, struct error *error)
     if (!choice.found)
         return plan_rest(search, &scope, error);
     rc = search_add_choice(search, &scope, &choice, error);
-    /* What is not indexed yet is searched as if there were no term. */
-    uint64_t first_id = search->first_id;
-    if (first_id <= search->index->upto)
-        search->first_id = search->index->upto + 1;
-    if (rc == 0)
-        rc = plan_rest(search, &scope, error);
-    search->first_id = first_id;
-    return rc;
+    return rc == 0 ? plan_unindexed(search, &scope, &choice, error) : rc;
 }

@@ -33,6 +33,7 @@ static void *append(void *items, size_t *capacity, size_t *count, const void *mo
 void term_feed_open(struct term_feed *feed)
 {
     *feed = (struct term_feed){.wanted = false};
+    recent_terms_open(&feed->recent);
     pthread_mutex_init(&feed->mutex, NULL);
 }
 
@@ -41,6 +42,7 @@ void term_feed_close(struct term_feed *feed)
     term_batch_close(&feed->pending);
     term_batch_close(&feed->sealed);
     term_batch_close(&feed->ready);
+    recent_terms_close(&feed->recent);
     pthread_mutex_destroy(&feed->mutex);
 }
 
@@ -63,11 +65,12 @@ void term_feed_add(struct term_feed *feed, const struct message *message)
     static const struct term_fields no_fields;
     struct term_entry entries[TERM_ENTRIES_MAX];
     struct term_batch *batch = &feed->pending;
+    uint32_t count = term_entries(message, &no_fields, NULL, entries);
+    recent_terms_add(&feed->recent, message->id, entries, count);
     feed->cut |= batch_bytes(batch) > BOUND_TERM_FEED_BYTES;
     if (!feed->gathers || feed->cut)
         return;
     extend_spans(batch, message);
-    uint32_t count = term_entries(message, &no_fields, NULL, entries);
     for (uint32_t i = 0; i < count; i++) {
         batch->entries = memory_grow(batch->entries, &batch->entry_capacity, batch->entry_count,
                                      sizeof *entries);

@@ -11,7 +11,7 @@
 #ifndef POSTOFFICE_STORAGE_TERM_FEED_H
 #define POSTOFFICE_STORAGE_TERM_FEED_H
 
-#include "storage/tables/search_term.h"
+#include "storage/tables/recent_terms.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -42,6 +42,7 @@ struct term_feed {
     struct term_batch sealed; /* The terms of the commit under way. */
     bool sealed_gathers;
     bool sealed_cut;
+    struct recent_terms recent; /* Gets every message. */
     atomic_bool wanted;
     pthread_mutex_t mutex; /* Guards what follows. */
     struct term_batch ready;

@@ -582,6 +582,24 @@ static void test_a_term_adds_no_looks_at_what_is_not_indexed(void **state)
     world_close(&world);
 }
 
+static void test_recent_terms_spare_looks_until_a_restart(void **state)
+{
+    struct world world;
+    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"), slice_text("77")};
+    const struct message_query query = {.terms = &term, .term_count = 1};
+    (void)state;
+    world_open(&world, random_seed(5));
+    publish(&world);
+    fixture_commit(&world.fixture);
+    step(&world);
+    for (uint32_t i = 0; i < 40; i++)
+        publish(&world);
+    assert_true(looks_of(&world, query) < 20);
+    fixture_reopen(&world.fixture);
+    assert_true(looks_of(&world, query) > 300);
+    world_close(&world);
+}
+
 /* The index keeps the topics from step to step, and must notice a change. */
 static void test_a_field_that_is_added_later_spares_looks(void **state)
 {
@@ -792,6 +810,7 @@ int main(void)
         cmocka_unit_test(test_the_index_never_changes_an_answer),
         cmocka_unit_test(test_the_index_spares_looks),
         cmocka_unit_test(test_a_term_adds_no_looks_at_what_is_not_indexed),
+        cmocka_unit_test(test_recent_terms_spare_looks_until_a_restart),
         cmocka_unit_test(test_a_field_that_is_added_later_spares_looks),
         cmocka_unit_test(test_a_page_by_processed_time_ends_with_its_budget),
         cmocka_unit_test(test_a_page_fits_into_memory),
