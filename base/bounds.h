@@ -87,8 +87,9 @@ enum {
      * is durable, and a start applies it again. */
     BOUND_COMMIT_MS = 5000,
     /* It commits at the end of a round after this much was applied, or apply has taken this long.
-     * Both limit the dirty pages in memory, the wait of a read, and the work of a start. */
-    BOUND_COMMIT_BYTES = 4 * 1024 * 1024,
+     * Both limit the dirty pages in memory, the wait of a read, and the work of a start. The
+     * log's syncs queue behind a commit's: with 4 MiB, the p99 of publishing is twice as long. */
+    BOUND_COMMIT_BYTES = 1024 * 1024,
     BOUND_COMMIT_WORK_US = 40 * 1000,
     BOUND_COMMIT_BYTES_MAX = 16 * 1024 * 1024, /* At once. */
     /* Kept allocated behind the end of the store's file, for the pages of such a commit. */
@@ -271,8 +272,8 @@ enum {
     /* Keys of requests that are remembered: a day of 115 a second, and up to 4 GiB of the store.
      * Beyond it a request with a new key gets 429. --max-idempotency-keys replaces it. */
     BOUND_IDEMPOTENCY_KEYS = 10 * 1000 * 1000,
-    /* For so many of those, one hint may wait in memory: 33,000 in all. More would share more
-     * pages, but a start reads twice their number of rows. */
+    /* For so many of those, one hint may wait in memory: 33,000 in all, and more beside more
+     * keys. More would share more pages, but a start reads twice their number of rows. */
     BOUND_IDEMPOTENCY_KEYS_A_HINT = 300,
     /* Without that setting the limit grows with the disk up to this, of which a day of 1,000 a
      * second is less than the 80 % that are warned of. */
