@@ -216,12 +216,21 @@ def test_publish(node):
     assert node.run(batch).count("public_id") == 2
 
 
+def test_a_receiver_that_is_registered_by_http_gets_the_message(machine):
+    machine.start("postoffice serve")
+    _, received = machine.start("postoffice listen")
+    wait_ready(machine)
+    wait_until(lambda: "listening" in received(), "the receiver is up")
+    machine.run(blocks("docs/receive.md")[0])
+    wait_until(lambda: '{"order": 42}' in received(), "it arrives")
+
+
 def publisher(node):
     return json.loads(node.run("postoffice publisher show 1 --json"))["data"]
 
 
 def test_the_guides_set_the_options_that_they_describe(node):
-    secret, _recipe = blocks("docs/receive.md")
+    _, secret, _recipe = blocks("docs/receive.md")
     assert "whsec_" in node.run(secret)
     node.run("".join(blocks("docs/delivery.md")))
     options = publisher(node)

@@ -86,7 +86,7 @@ def test_a_chat_gets_the_text_of_a_notice(shell, received):
 
 
 def test_the_recipes_for_receivers_make_their_publishers(machine, shell, received):
-    _, chat = blocks("docs/receive.md")
+    *_, chat = blocks("docs/receive.md")
     _, cloud_run, own, _ = blocks("docs/targets.md")
     shell(f"postoffice topic create orders; cp {CA} erp.pem")
     shell(replace(chat, CHAT_URL="http://127.0.0.1:8000/hooks/hidden"))
