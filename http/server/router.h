@@ -43,8 +43,7 @@ enum route_trait {
     ROUTE_VIEW = 1 << 2,  /* A view of the web admin, which also answers OPTIONS. */
     ROUTE_INBOX = 1 << 3, /* inbox_door.h admits its requests. */
     ROUTE_STALE = 1 << 4, /* While there is no leader, any node answers it from its own state. */
-    ROUTE_FAR =
-        1 << 4, /* Its answers may cross thin lines: they are compressed, and get more time. */
+    ROUTE_FAR = 1 << 5,   /* Its answers are compressed, and get more time for thin lines. */
 };
 
 #define ROUTE_OF_PAGE "*"

@@ -88,6 +88,16 @@ static void test_every_route_is_reachable(void **state)
     }
 }
 
+static void test_only_polls_are_far_and_only_reads_are_stale(void **state)
+{
+    (void)state;
+    for (const struct route *route = http_routes; route->method != NULL; route++) {
+        assert_int_equal(route_is_far(route), route->handle == pull_poll);
+        if (route->traits & ROUTE_STALE)
+            assert_string_equal(route->method, "GET");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +105,7 @@ int main(void)
         cmocka_unit_test(test_not_found),
         cmocka_unit_test(test_allow),
         cmocka_unit_test(test_every_route_is_reachable),
+        cmocka_unit_test(test_only_polls_are_far_and_only_reads_are_stale),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
