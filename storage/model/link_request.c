@@ -71,6 +71,7 @@ void link_line_encode(struct encoder *out, const struct link_line *line,
                              (is_mixed ? (uint32_t)message.id : 0));
     message.provenance = encoder_slice(scratch);
     message.topic_id = 0;
+    message.cancelled = false; /* It was retried, and a centre of 0.5.0 would keep the flag. */
     line_serialize(&(struct serializer){.out = out}, &own);
     encoder_u32(out, (uint32_t)message_encoded_size(&message));
     message_encode(out, &message);

@@ -122,6 +122,7 @@ static void encode_line(struct encoder *out, const struct link_mark *mark,
     provenance_encode(&scratch[1], &provenance);
     message.provenance = encoder_slice(&scratch[1]);
     message.topic_id = mark->key.topic_id;
+    message.cancelled = false; /* A site of 0.5.0 leaves the flag on a message that is retried. */
     /* It was due at the site. If it waited for this clock, too, it would lose its place. */
     if (message.schedule_ms > log_ms)
         message.schedule_ms = log_ms;

@@ -97,6 +97,23 @@ def test_cancelled_and_erased_messages_stay_behind(site, centre, line, topic, se
     wait_until(lambda: links(centre, topic) != [before], "it beats without its last message")
 
 
+def check_retry_of_cancelled(site, centre, topic, receiver):
+    centre.publisher(receiver.url, topic)
+    later = {"topic": topic, "payload": 7, "schedule_at": "2099-01-01"}
+    path = f"/api/messages/{site.post('/api/messages', later).json()['id']}"
+    assert site.post(f"{path}/discard").status == 200
+    assert site.post(f"{path}/retry").status == 200
+    [arrived] = wait_until(lambda: listed(centre, topic), "the centre has it")
+    assert not centre.message(arrived["id"]).get("cancelled")
+    assert receiver.wait_requests(1)[0].body == b"7"
+
+
+def test_the_centre_delivers_a_cancelled_message_that_is_retried(
+    site, centre, topic, linked, receiver
+):
+    check_retry_of_cancelled(site, centre, topic, receiver)
+
+
 def test_every_field_arrives_and_targets_see_the_site(site, centre, topic, linked, receiver):
     centre.publisher(receiver.url, topic)
     payload = '{"price": 1.10,\n "big": 123456789012345678901234567890}'

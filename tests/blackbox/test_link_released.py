@@ -9,6 +9,7 @@ from node import BINARY, wait_until
 from receiver import Reply
 from released_data import LEVELS
 from test_feature_level import KNOWN, wait_level
+from test_link import check_retry_of_cancelled
 from test_released import FOLDER, needs_released
 from test_restore import backup, restore
 
@@ -74,6 +75,12 @@ def test_versions_pass_messages_once_through_outages_and_both_ways(pair, binarie
     centre.wait_backlog(back)
     site.wait_backlog(publisher)
     assert stored(centre, "orders") == stored(site, "orders") == [1, 2, 3, 4]
+
+
+@pytest.mark.parametrize("binaries", [(OLD, BINARY), (BINARY, OLD)], ids=["old site", "old centre"])
+def test_versions_deliver_a_cancelled_message_that_is_retried(pair, binaries, receiver):
+    site, centre, _, _ = pair(*binaries)
+    check_retry_of_cancelled(site, centre, "orders", receiver)
 
 
 @pytest.mark.parametrize("site_first", [True, False])
