@@ -2,6 +2,8 @@
 
 #include "command.h"
 
+#include <sys/param.h>
+
 enum {
     PRINT_SIZE = sizeof(uint64_t),
     PRINTS_BYTES_MAX = BOUND_OPEN_POSITIONS * PRINT_SIZE,
@@ -192,10 +194,12 @@ static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arr
                           struct encoder *memory, enum link_verdict *verdicts)
 {
     size_t next = 0;
+    bool is_part = false;
     for (uint32_t i = 0; i < arrival->count; i++) {
         const struct link_line *line = &arrival->lines[i];
         bool is_behind = line->position <= mark->reached;
         bool was_had = past_has(past_in_order(mark), line) || past_has(mark->before, line);
+        is_part = line->doubt && line->position < link_mark_past(mark).position;
         if (!is_behind || arrival->head.rewinds)
             follow_site(mark, line);
         if (verdicts[i] == LINK_SKIP)
@@ -203,7 +207,7 @@ static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arr
         encoder_u64(memory, line->fingerprint);
         mark->young &= line->doubt;
         /* A late request may hold what a user has discarded and retried since. */
-        if ((is_behind && prints_find(mark->ordered, line->fingerprint, &next)) ||
+        if (((is_behind || was_had) && prints_find(mark->ordered, line->fingerprint, &next)) ||
             prints_find(mark->again, line->fingerprint, &(size_t){0}))
             verdicts[i] = LINK_SKIP;
         else if (is_behind && !arrival->head.rewinds)
@@ -211,11 +215,12 @@ static bool judge_ordered(struct link_mark *mark, const struct link_arrival *arr
         else if (was_had || mark->young)
             verdicts[i] = LINK_STORE_MARKED;
     }
-    /* The request may be a part of an earlier one, whose rest will come again, too. */
-    if (next > 0)
+    /* The request may be a part of an earlier one, whose rest will come again, too. No
+     * fingerprint shows that if this part was refused then. */
+    if ((next > 0 || is_part) && next < mark->ordered.length)
         encoder_bytes(memory, slice_of(mark->ordered.data + next, mark->ordered.length - next));
     if (memory->length > 0)
-        mark->ordered = prints_newest(memory);
+        mark->ordered = slice_of(memory->data, MIN(memory->length, (size_t)PRINTS_BYTES_MAX));
     return true;
 }
 

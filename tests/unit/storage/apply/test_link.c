@@ -197,6 +197,31 @@ static void test_a_line_that_was_left_out_is_never_skipped(void **state)
     expect(centre, "1234", "");
 }
 
+/* The centre refuses any lines of a request, the answer is lost, and each line comes again alone.
+ * The refused ones may be younger than the others, if those were scheduled. */
+static void test_lines_that_were_refused_make_no_duplicates_of_the_rest(void **state)
+{
+    enum { LINES = 5 };
+    struct centre *centre = *state;
+    centre->doubt = centre->head.rewinds = true;
+    for (unsigned choice = 0; choice < 2u << LINES; choice++) {
+        char taken[LINES + 1] = "";
+        for (unsigned i = 0; i < LINES; i++)
+            if (choice >> i & 1)
+                taken[strlen(taken)] = (char)('1' + i);
+        centre->head.id_space++;
+        centre->published_ms = 100;
+        expect(centre, taken, taken);
+        for (unsigned i = 0; i < LINES; i++) {
+            centre->published_ms = choice >> i & 1 || choice >> LINES ? 100 : 200 + i;
+            assert_true(judge(centre, (char[]){(char)('1' + i), '\0'}, &centre->entry));
+            assert_int_equal(apply(centre).code, 0);
+            assert_true(mark_of(centre)->stored > i);
+        }
+        assert_int_equal(mark_of(centre)->stored, LINES);
+    }
+}
+
 static void test_a_late_request_does_not_repeat_what_was_retried_by_hand(void **state)
 {
     struct centre *centre = *state;
@@ -516,6 +541,7 @@ int main(void)
         TEST(test_of_two_requests_by_one_mark_the_second_is_refused),
         TEST(test_a_full_book_refuses_a_new_link),
         TEST(test_an_older_mark_goes_on_at_the_next_level),
+        RAISED(test_lines_that_were_refused_make_no_duplicates_of_the_rest),
         RAISED(test_a_site_that_is_set_back_repeats_marked_and_sells_unmarked),
         RAISED(test_a_copy_with_another_token_gets_its_own_mark),
         RAISED(test_a_link_under_a_new_name_repeats_only_lines_in_doubt),
