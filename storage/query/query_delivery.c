@@ -160,9 +160,10 @@ static bool was_tried(const struct delivery_row *row, const struct due_range *ra
     if (history->count == 0)
         return false;
     uint64_t tried_ms = history->attempts[history->count - 1].started_ms;
+    bool is_due_at_once = row->due_ms == row->since_ms; /* A failed probe never is. */
     if (range->untried)
-        return !is_sent_by_user(row) || tried_ms >= range->since_ms ||
-               budget_used(row->attempts, row->budget_from) > 0;
+        return !is_sent_by_user(row) || budget_used(row->attempts, row->budget_from) > 0 ||
+               (tried_ms >= range->since_ms && !is_due_at_once);
     return range->now_ms != 0 && tried_ms >= range->since_ms && tried_ms <= range->now_ms;
 }
 

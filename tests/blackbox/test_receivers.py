@@ -114,6 +114,20 @@ def test_rejected_messages_hold_no_good_one_back(node, new_receiver):
     assert not circuits(node)
 
 
+def test_a_message_that_a_user_retries_is_the_next_probe(node, new_receiver):
+    taken = []
+    receiver = new_receiver(lambda request: Reply(200 if request.body in taken else 404))
+    node.topic()
+    node.publisher(receiver.url, **DEFAULTS)
+    node.publish_many(["bad"] * 30)
+    wait_until(lambda: circuits(node), "the circuit opens")
+    good = node.publish("good")["id"]
+    node.wait_state(good, "retrying")
+    taken.append(b'"good"')
+    assert node.post(f"/api/messages/{good}/retry").status == 200
+    node.wait_state(good, "delivered")
+
+
 @pytest.mark.parametrize("ordering", ["none", "key"])
 def test_a_run_of_failing_messages_holds_no_good_one_back(node, new_receiver, ordering):
     receiver = new_receiver(lambda request: Reply(404 if request.body == b'"bad"' else 200))
