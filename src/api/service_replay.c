@@ -91,12 +91,26 @@ static int find_time(struct view *view, const struct topic *topic, uint64_t ms,
     return rc;
 }
 
+static bool is_lost(struct view *view, uint32_t topic_id, uint64_t id, struct arena *arena)
+{
+    struct feed_item *items;
+    uint32_t count;
+    return query_feed(view, topic_id, id, 1, 1, arena, &items, &count, NULL) == 0 && count > 0 &&
+           items[0].message.lost && items[0].message.id == id && items[0].position == id;
+}
+
 static int find_id(struct view *view, uint32_t topic_id, uint64_t id, uint64_t *ret_position,
                    struct error *error)
 {
     struct arena scratch = {0};
     struct message_view message = {0};
     int rc = query_message(view, id, &scratch, &message, error);
+    /* A dry run may name it as the last one, and its dead letter must be discarded somehow. */
+    if (rc != 0 && is_lost(view, topic_id, id, &scratch)) {
+        message = (struct message_view){.message.topic_id = topic_id, .position = id};
+        *error = (struct error){0};
+        rc = 0;
+    }
     /* The text does not tell whether another topic has a message with this id. */
     if (rc == ERR_NOT_FOUND || (rc == 0 && message.message.topic_id != topic_id))
         rc = error_set(error, ERR_NOT_FOUND, "The publisher's topic has no such message.");
@@ -168,7 +182,7 @@ static void count(struct replay_work *work, const struct replay_slice *slice)
         const struct message *message = &items[i].message;
         if (!filter_match(work->filter, message->attributes, message->payload))
             continue;
-        if (work->sample_count < SAMPLE)
+        if (work->sample_count < SAMPLE && !message->lost)
             work->sample[work->sample_count++] = message->id;
         work->matched++;
         work->by_state[slice->states[i]]++;

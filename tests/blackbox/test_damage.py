@@ -125,8 +125,8 @@ def test_a_damaged_message_is_a_dead_letter(node, receiver, payload):
     since = "received_from=2001-01-01T00:00:00Z"
     for query in ("", "order=oldest", "topic=orders", "state=delivered", since):
         assert listed(node, query) == [before, after]
-    discard = {"state": "dead", "action": "discard"}
-    assert node.post(f"/api/publishers/{publisher}/replay", discard).status == 202
+    done = run_program("publisher", "discard", str(publisher), "--state=dead", f"--url={node.url}")
+    assert done.returncode == 0, done
     wait_until(lambda: node.publisher_state(publisher)["dead"] == 0, "it is discarded")
 
 
