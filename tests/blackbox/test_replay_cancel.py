@@ -42,7 +42,7 @@ def states(node):
     deliveries = {each["id"]: each["deliveries"][0] for each in node.messages()}
     publisher = node.publisher_state(1)
     return (
-        {key: (one["state"], one["processed_at"], one["replay"]) for key, one in deliveries.items()},
+        {n: (one["state"], one["processed_at"], one["replay"]) for n, one in deliveries.items()},
         [each["id"] for each in node.messages("processed_from=2001-01-01T00:00:00Z")],
         [publisher[name] for name in COUNTERS],
     )
@@ -87,6 +87,30 @@ def test_a_cancel_takes_nothing_from_a_retry_or_the_next_replay(node, receiver):
     assert replay(node, state="discarded")["matched"] == len(discarded) > 0
     node.wait_backlog(1)
     assert sorted(replayed(receiver)) == sorted([1, *discarded])
+
+
+@pytest.mark.parametrize("queued", [0, 5])
+def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued):
+    node = new_node(ROOMY)
+    node.topic()
+    node.publisher(receiver.url)
+    for number in range(queued):
+        node.publish(number)
+    node.wait_backlog(1)
+    node.post("/api/publishers/1/pause")
+    node.publish_many(range(30))
+    replay(node, action="discard")
+    replay(node)
+    said = on_terminal(node, "replay", "cancel", "2")
+    node.wait_backlog(1, 30)
+    assert ("cancelled: 0 were sent" if queued else "done: 0 delivered") in said
+    assert ("5 return to their former state, unless" in said) == bool(queued)
+    warning = "30 discarded messages went back into the backlog"
+    assert warning in said and "postoffice publisher pause 1" in said
+    assert warning in on_terminal(node, "replay", "watch", "2")
+    assert warning not in on_terminal(node, "replay", "watch", "1")
+    piped = run_program("replay", "cancel", "2", f"--url={node.url}")
+    assert piped.returncode == 0 and warning in piped.stderr and warning not in piped.stdout
 
 
 def test_a_discard_finds_all_that_an_earlier_replay_queues(node):

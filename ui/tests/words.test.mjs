@@ -351,6 +351,13 @@ test('attempts are counted as people say it', async () => {
     }
 })
 
+test('a failed attempt of a cancelled replay is not named as the one that delivered', async () => {
+    const { settled } = await load('words/explained.ts')
+    const history = [{ number: 1, class: null }, { number: 2, class: 'http_5xx' }]
+    const delivery = { state: 'delivered', attempts: 2, processed_at: old, replay: 1, history }
+    assert.equal(settled(delivery, { received_at: old }), 'Delivered. A later replay failed, and was stopped.')
+})
+
 test('a publisher ends by itself or with its topic', async () => {
     const { endOf } = await load('words/happened.ts')
     const [created, paused, deleted] = [['created', 3], ['paused', 5], ['deleted', 9]].map(

@@ -88,9 +88,32 @@ static const struct subcommand command_show = {
     .run = show,
 };
 
+static const char *const results[] = {"delivered", "dead", "ambiguous", "discarded"};
+
+/* Counts the messages that were discarded before their turn: they are done without a result. The
+ * replays of old versions have no results at all. */
+static long long count_put_back(const json_t *data)
+{
+    long long count = json_count_of(data, "done");
+    for (size_t i = 0; i < sizeof results / sizeof *results; i++)
+        count -= json_count_of(data, results[i]);
+    return json_is_integer(json_object_get(data, "delivered")) ? count : 0;
+}
+
+static void warn_of_backlog(const json_t *data)
+{
+    long long count = count_put_back(data), publisher = json_count_of(data, "publisher");
+    if (count > 0)
+        fprintf(stderr,
+                "warning: %lld discarded message%s went back into the backlog, which a cancel does "
+                "not undo\n"
+                "  `postoffice publisher pause %lld' stops the sending, so that you can discard "
+                "again\n",
+                count, count == 1 ? "" : "s", publisher);
+}
+
 static void show_end(const json_t *data)
 {
-    static const char *const results[] = {"delivered", "dead", "ambiguous", "discarded"};
     struct encoder counts = {0};
     for (size_t i = 0; i < sizeof results / sizeof *results; i++)
         if (i < 2 || json_count_of(data, results[i]) > 0)
@@ -99,6 +122,7 @@ static void show_end(const json_t *data)
     outcome_print(data, "replay %lld is %s: %s", json_count_of(data, "id"),
                   json_text_of(data, "state"), encoder_text(&counts));
     encoder_close(&counts);
+    warn_of_backlog(data);
 }
 
 static int watch(struct invocation *invocation)
@@ -128,6 +152,19 @@ static const struct subcommand command_watch = {
     .run = watch,
 };
 
+static void show_stopped(const json_t *data)
+{
+    long long id = json_count_of(data, "id"), done = json_count_of(data, "done");
+    long long left = json_count_of(data, "matched") - done;
+    outcome_print(data, "replay %lld is cancelled: %lld were sent so far", id,
+                  done - count_put_back(data) - json_count_of(data, "discarded"));
+    if (left > 0)
+        outcome_hint("%lld return to their former state, unless they are in flight or were queued "
+                     "before the upgrade to feature level 7",
+                     left);
+    warn_of_backlog(data);
+}
+
 static void show_cancelled(const struct invocation *invocation, const json_t *data)
 {
     long long id = json_count_of(data, "id"), done = json_count_of(data, "done");
@@ -139,7 +176,7 @@ static void show_cancelled(const struct invocation *invocation, const json_t *da
                       "replay %lld is cancelled: %lld were discarded, the rest stay as they were",
                       id, done);
     else
-        outcome_print(data, "replay %lld is cancelled: %lld were sent so far", id, done);
+        show_stopped(data);
 }
 
 struct cancellation {

@@ -85,6 +85,11 @@ function TryOne(props: { publisher: Publisher; message: MessageListed }) {
     )
 }
 
+/** Counts the messages that were discarded before their turn: they are done without a result. */
+function putBack({ done, delivered, dead, ambiguous, discarded }: Replay): number {
+    return delivered == null ? 0 : done - delivered - (dead ?? 0) - (ambiguous ?? 0) - (discarded ?? 0)
+}
+
 /** Says how far a replay is, and stops it. */
 export function Progress(props: { replay: Replay }) {
     const { replay } = props
@@ -94,6 +99,7 @@ export function Progress(props: { replay: Replay }) {
         replay.dead == null || replay.dead === 0 ? '' : `${count(replay.dead)} dead again`,
         replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)} ${term('ambiguous')}`,
         replay.discarded == null || replay.discarded === 0 ? '' : `${count(replay.discarded)} discarded`,
+        putBack(replay) === 0 ? '' : `${count(putBack(replay))} put back into the backlog`,
     ].filter((one) => one !== '')
     return (
         <div class="progress">
@@ -153,9 +159,15 @@ function Running(props: {
     return (
         <>
             <Progress replay={replay} />
+            {putBack(replay) === 0 ? null : (
+                <p class="soft">
+                    {term('To keep those in the backlog from being sent, pause the publisher and discard them again.')}
+                </p>
+            )}
             {!sends || replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
-                    Unsent messages return to their former state, except those in flight.{' '}
+                    The replay’s queued messages return to their former state, unless they are in flight or were
+                    queued before the upgrade to feature level 7.{' '}
                     <a
                         href={`messages${queryText({ publisher: props.publisher.id, state: ['pending', 'retrying'], order: 'oldest' })}`}
                     >
@@ -306,6 +318,9 @@ export function Bulk(props: {
                         <p class="soft">
                             They are sent along with new messages, under their old <code>webhook-id</code>.
                             If you stop it, unsent messages return to their former state.
+                            {(tried?.states?.discarded ?? 0) === 0
+                                ? ''
+                                : ' But those that were discarded before their turn go back into the backlog at once, and stopping does not reach them.'}
                             {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
                         </p>
                     )}

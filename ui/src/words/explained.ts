@@ -19,6 +19,7 @@ export function settled(delivery: Delivery, message: Message): string {
     if (delivery.state !== 'delivered' || delivery.processed_at === null) {
         return `It is ${delivery.state}.`
     }
+    if (delivery.history?.at(-1)?.class != null) return 'Delivered. A later replay failed, and was stopped.'
     const from = Date.parse(message.schedule_at ?? message.received_at)
     const took = Date.parse(delivery.processed_at) - from
     const after = delivery.replay === null && took >= 0 ? `, after ${duration(took)}` : ''

@@ -54,6 +54,20 @@ test('dead letters are sent again, and that is stopped', async (t) => {
     })
 })
 
+test('a replay of a discarded backlog says that it cannot be stopped', async (t) => {
+    const { cluster, id, state } = await dead('returned', 1)
+    await cluster.api('POST', `/api/publishers/${id}/pause`)
+    await publish(cluster, 'returned', [1, 2, 3])
+    await cluster.api('POST', `/api/publishers/${id}/replay`, { action: 'discard', state: 'pending' })
+    await until('they are discarded', async () => (await state()).discarded === 3)
+    const page = await visit(t, `messages?publisher=${id}&state=discarded`, { as: 'operate' })
+    await page.getByRole('row').getByRole('checkbox').last().check()
+    await press(page, 'Send again…')
+    await says(page.getByRole('dialog'), /stopping does not reach them/)
+    await press(page, 'Send 3 again')
+    await says(page.getByRole('dialog'), /3 put back into the backlog.*pause the/s)
+})
+
 test('dead letters of one cause are sent again', async (t) => {
     const { id, state } = await dead('causes', 5)
     const page = await visit(t, 'dead', { as: 'operate' })
