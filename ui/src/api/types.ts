@@ -752,7 +752,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. All other unsent messages return to their former state, and no longer count in `matched`. Messages that were queued below feature level 7 are still sent.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were queued below feature level 7 are still sent. So are messages that were discarded before the publisher reached them, and that the replay has put back into the backlog.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -1514,7 +1514,7 @@ export interface components {
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
@@ -1618,7 +1618,7 @@ export interface components {
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
@@ -2518,7 +2518,7 @@ export interface components {
             matched: number | null;
             /** @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes, as far as they were counted within a second. */
             outside_filter?: number;
-            /** @description Number of matching messages that are finished. */
+            /** @description Number of matching messages that are finished, or were put back into the backlog because the publisher had not reached them yet. */
             done: number;
             /** @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version. */
             delivered: number | null;
