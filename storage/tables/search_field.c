@@ -24,6 +24,8 @@ uint32_t field_texts(const struct json_value *value, struct arena *arena,
 
 static bool holds(struct slice where, struct slice text)
 {
+    if (where.length == 0 || text.length == 0)
+        return text.length == 0;
     return memmem(where.data, where.length, text.data, text.length) != NULL;
 }
 
