@@ -17,6 +17,7 @@ import { destination } from '../words/target.ts'
 import { AfterDiscard } from './after-discard.tsx'
 
 interface Tried {
+    states?: { discarded?: number }
     matched: number
     complete: boolean
     last_id: number | null
