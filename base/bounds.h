@@ -87,10 +87,12 @@ enum {
      * is durable, and a start applies it again. */
     BOUND_COMMIT_MS = 5000,
     /* It commits at the end of a round after this much was applied, or apply has taken this long.
-     * Both limit the dirty pages in memory, the wait of a read, and the work of a start. The
-     * log's syncs queue behind a commit's: with 4 MiB, the p99 of publishing is twice as long. */
-    BOUND_COMMIT_BYTES = 1024 * 1024,
+     * Both limit the dirty pages in memory, the wait of a read, and the work of a start. */
+    BOUND_COMMIT_BYTES = 4 * 1024 * 1024,
     BOUND_COMMIT_WORK_US = 40 * 1000,
+    /* It also does if two rounds have brought this much. The log's syncs queue behind a commit's, so
+     * several large ones a second would double the p99 of publishing. */
+    BOUND_COMMIT_BUSY_BYTES = 512 * 1024,
     BOUND_COMMIT_BYTES_MAX = 16 * 1024 * 1024, /* At once. */
     /* Kept allocated behind the end of the store's file, for the pages of such a commit. */
     BOUND_COMMIT_RESERVE_BYTES = 2 * BOUND_COMMIT_BYTES_MAX,

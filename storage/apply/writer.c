@@ -186,7 +186,9 @@ static uint64_t commit_due_ms(const struct writer *writer)
         return 0;
     if (!STAILQ_EMPTY(&writer->waiting) || atomic_load(&writer->refresh_wanted))
         return writer->committed_ms + BOUND_EARLY_COMMIT_MS;
-    if (bytes >= BOUND_COMMIT_BYTES || writer->work_us >= BOUND_COMMIT_WORK_US ||
+    bool is_busy = bytes >= BOUND_COMMIT_BUSY_BYTES &&
+                   writer->changed_ms < writer->uncommitted_ms + UINT64_C(2) * BOUND_ROUND_MS;
+    if (is_busy || bytes >= BOUND_COMMIT_BYTES || writer->work_us >= BOUND_COMMIT_WORK_US ||
         store_sweep_lags(writer->store) || store_has_urgent_change(writer->store))
         return MIN(due, round_due_ms(writer));
     return due;
