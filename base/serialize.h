@@ -147,7 +147,7 @@ static inline void serialize_flags(struct serializer *s, bool *const *flags, uns
 {
     uint8_t byte = 0;
     for (unsigned i = 0; s->in == NULL && i < count; i++)
-        byte |= (uint8_t)(*flags[i] << i);
+        byte |= (uint8_t)(*flags[i] ? 1u << i : 0);
     serialize_u8(s, &byte);
     serialize_check_known(s, byte >> count == 0);
     for (unsigned i = 0; s->in != NULL && i < count; i++)
