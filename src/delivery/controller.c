@@ -163,8 +163,9 @@ static void succeed(struct controller *controller, const struct sample *sample)
     note_life(controller, sample);
     controller->success_ms = sample->now_ms;
     controller->taken_ms = sample->message->request.sent_ms;
-    if (sample->message->past.holds > 0 && sample->message->past.tried_ms > controller->relented_ms)
-        controller->relented_ms = sample->message->past.tried_ms;
+    uint64_t refused_ms = sample->message->past.holds > 0 ? sample->message->past.tried_ms : 0;
+    if (refused_ms > controller->relented_ms && refused_ms <= sample->now_ms)
+        controller->relented_ms = refused_ms;
     if (sample->result->follows && sample->message->ordered)
         return; /* The pace has counted one request. */
     /* Uploads that share a thin line starve each other, and send much twice. */
