@@ -3515,7 +3515,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The message has no delivery to discard, is being sent, or is scheduled and `publisher` was given. */
+            /** @description Nothing was discarded: the message has no delivery to discard, its remaining deliveries are in flight, or it is scheduled and `publisher` was given. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
