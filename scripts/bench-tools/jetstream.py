@@ -41,6 +41,7 @@ class JetStream(Peers):
                 )
             )
             self.start("--config", str(settings))
+        time.sleep(1.5)  # A stream that is made before all routes are up may get no leader.
         self._any = next(iter(clients.values()))
         self.port = clients[self._create()]
 

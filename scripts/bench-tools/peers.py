@@ -47,6 +47,8 @@ class Peers:
             )
 
     def give_up(self, why: str) -> None:
+        for process in self.processes:
+            process.kill()
         sys.exit(f"bench: {self.binary.name} {why}:\n{(self.place / 'log0').read_text()}")
 
     def cpu_seconds(self) -> float:
