@@ -45,8 +45,10 @@ class Volume:
         device = run("losetup", "--find", "--show", image)
         self._undo.append(["losetup", "--detach", device])
         if kib_at_once is not None:
-            queue = Path("/sys/block") / Path(device).name / "queue"
-            (queue / "max_sectors_kb").write_text(str(kib_at_once))
+            limit = Path("/sys/block") / Path(device).name / "queue" / "max_sectors_kb"
+            # The device would keep it for its next user.
+            self._undo.append(["sh", "-c", f"echo {int(limit.read_text())} >{limit}"])
+            limit.write_text(str(kib_at_once))
         run("mount", device, self.path)
         # Lazily: a process that began a namespace meanwhile has a copy of each
         # mount.
