@@ -41,7 +41,6 @@ class JetStream(Peers):
                 )
             )
             self.start("--config", str(settings))
-        time.sleep(1.5)  # A stream that is made before all routes are up may get no leader.
         self._any = next(iter(clients.values()))
         self.port = clients[self._create()]
 
@@ -69,7 +68,7 @@ class JetStream(Peers):
             "name": STREAM, "subjects": [STREAM], "storage": "file", "retention": "limits",
             "num_replicas": MEMBERS, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1,
         }  # fmt: skip
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 100  # A new cluster sometimes needs more than 30 s.
         while time.monotonic() < deadline:
             self.ask(f"STREAM.CREATE.{STREAM}", wanted)
             leader = self.ask(f"STREAM.INFO.{STREAM}", {}).get("cluster", {}).get("leader")
