@@ -25,8 +25,8 @@ struct index_batch {
 };
 
 /* Takes the store's feed. Call it before the view begins, which must see all messages of the
- * feed. */
-void index_take_feed(struct index *index, struct store *store);
+ * feed. Returns false if the rest of the last one comes first. */
+bool index_take_feed(struct index *index, struct store *store);
 /* Drops the feed after a failure, so that the next step reads the store. */
 void index_forget_feed(struct index *index);
 

@@ -134,13 +134,14 @@ void index_forget_feed(struct index *index)
     index->caught_up = false;
 }
 
-void index_take_feed(struct index *index, struct store *store)
+bool index_take_feed(struct index *index, struct store *store)
 {
     if (next_span(index, index_upto(index)) != NULL)
-        return;
+        return false;
     bool caught_up = index->caught_up;
     index_forget_feed(index);
     index->caught_up = term_feed_take(&store->term_feed, &index->fed) && caught_up;
+    return true;
 }
 
 int index_gather(struct index *index, struct index_batch *batch, bool *ret_more,

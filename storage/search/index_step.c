@@ -225,12 +225,13 @@ int index_step(struct index *index, struct store *store, bool *ret_more, struct 
     struct index_batch batch = {.topics = &index->topics,
                                 .entries = memory_new(STEP_ENTRIES * sizeof *batch.entries)};
     *ret_more = false;
-    index_take_feed(index, store);
+    bool took_feed = index_take_feed(index, store);
     int rc = view_begin(store, &batch.view, error);
     if (rc == 0)
         rc = look(index, store, &batch, ret_more, error);
     view_end(batch.view);
     batch.view = NULL;
+    *ret_more |= !took_feed;
     if (rc == 0 &&
         (batch.obsolete || batch.field_lists.length > 0 || batch.state.upto != index_upto(index)))
         rc = write_batch(index, &batch, error);

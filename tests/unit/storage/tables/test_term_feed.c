@@ -269,6 +269,25 @@ static void test_the_index_comes_to_the_end(void **state)
     house_close(&house);
 }
 
+static void test_a_commit_between_two_steps_is_indexed(void **state)
+{
+    enum { MANY = 20 * 1000 };
+    struct house house;
+    bool more;
+    (void)state;
+    house_open(&house);
+    assert_int_equal(step(&house), 0);
+    publish(&house, PLAIN, 1);
+    assert_int_equal(step(&house), 0);
+    publish(&house, RICH, MANY);
+    assert_int_equal(index_step(house.index, house.fixture.store, &more, NULL), 0);
+    assert_true(more);
+    publish(&house, PLAIN, 1);
+    assert_int_equal(step(&house), 0);
+    assert_int_equal(index_upto(house.index), MANY + 2);
+    house_close(&house);
+}
+
 /* One step ends in the middle of messages that both the store and the feed tell of: what was read
  * is not taken from the feed again. */
 static void test_no_term_is_taken_twice(void **state)
@@ -301,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_beyond_its_bound_it_says_that_it_lacks_some),
         cmocka_unit_test(test_the_index_reads_no_message_in_vain),
         cmocka_unit_test(test_the_index_comes_to_the_end),
+        cmocka_unit_test(test_a_commit_between_two_steps_is_indexed),
         cmocka_unit_test(test_no_term_is_taken_twice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
