@@ -157,7 +157,7 @@ void survey_add_cluster(struct survey *survey, const struct backend_status *stat
         add(survey, TROUBLE_DEFINITIONS,
             (struct trouble_entry){
                 .text = differs
-                            ? "It was changed by hand, and differs from the file of definitions."
+                            ? "It was changed manually, and differs from the file of definitions."
                             : "The file of definitions is not fully applied.",
                 .detail = arena_copy(survey->list->arena, slice_text(status->definitions.reason)),
                 .advice = differs ? "Put the change into the file, or undo it: the next restart or "

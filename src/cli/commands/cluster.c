@@ -97,7 +97,7 @@ static bool confirm_removal(const struct invocation *invocation)
         if (json_count_of(member, "id") == id)
             agreed =
                 outcome_confirm("Remove node %lld (%s, %s)? That leaves %zu of %zu members, and it "
-                                "must join anew to take part again.",
+                                "must rejoin to take part again.",
                                 id, json_text_of(member, "raft"), json_text_of(member, "state"),
                                 json_array_size(all) - 1, json_array_size(all));
     }

@@ -283,7 +283,7 @@ static const struct flag decision_flags[] = {
 
 static const struct subcommand command_retry = {
     .name = "retry",
-    .summary = "send a dead, ambiguous or waiting message now",
+    .summary = "send a dead, ambiguous or retrying message now",
     .detail = "A discarded delivery is sent only if --publisher names it, or if the message has no "
               "other to retry.",
     .arguments = "ID",

@@ -35,7 +35,7 @@ const phrases: Record<number, string> = {
 }
 
 const causes: Record<string, string> = {
-    timeout: 'No answer in time',
+    timeout: 'Timeout',
     connect: 'No connection',
     dns: 'Unknown name',
     tls: 'No secure connection',
