@@ -62,6 +62,15 @@ def held_node(new_node, place):
     raise AssertionError("the level rose before it could be held")
 
 
+def test_commands_say_once_which_level_they_need(new_node, tmp_path):
+    node = held_node(new_node, tmp_path)
+    node.topic("orders")
+    create = "publisher create --topic=orders --target=http://127.0.0.1:9/"
+    for command in (f"{create} --body-template=1", "token create a --role=pull"):
+        done = run_program(*command.split(), f"--url={node.url}", f"--token={node.token}")
+        assert done.returncode != 0 and done.stderr.count("needs feature level 7") == 1, done
+
+
 def test_nothing_new_begins_while_it_is_held(new_node, new_receiver, tmp_path):
     node = held_node(new_node, tmp_path)
     node.topic("orders", origin_host="http://127.0.0.1:9/", recovery_enabled=True)

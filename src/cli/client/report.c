@@ -115,6 +115,9 @@ static void report_problem(const json_t *problem, const struct invocation *invoc
     }
     json_array_foreach(errors, i, error)
     {
+        if (printed.length > 0 &&
+            json_equal(json_object_get(error, "detail"), json_object_get(problem, "detail")))
+            continue;
         struct encoder line = {0};
         add_error(&line, error, invocation);
         /* The detail may already contain this error. */
