@@ -76,7 +76,8 @@ class Sender:
 
 def written_bytes(place):
     """What has been written to the device that has this folder, by anybody. A process's
-    own count has whole folios of the page cache, of which one page may be written."""
+    `write_bytes` is too high once pages are reused: it counts a whole folio of the page cache,
+    up to 2 MiB, for each page of 4 KiB. Its `wchar` agrees with the device."""
     device = os.stat(place).st_dev
     stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     return int(stat.read_text().split()[6]) * SECTOR_BYTES
