@@ -91,14 +91,6 @@ static int find_time(struct view *view, const struct topic *topic, uint64_t ms,
     return rc;
 }
 
-static bool is_lost(struct view *view, uint32_t topic_id, uint64_t id, struct arena *arena)
-{
-    struct feed_item *items;
-    uint32_t count;
-    return query_feed(view, topic_id, id, 1, 1, arena, &items, &count, NULL) == 0 && count > 0 &&
-           items[0].message.lost && items[0].message.id == id && items[0].position == id;
-}
-
 static int find_id(struct view *view, uint32_t topic_id, uint64_t id, uint64_t *ret_position,
                    struct error *error)
 {
@@ -106,8 +98,9 @@ static int find_id(struct view *view, uint32_t topic_id, uint64_t id, uint64_t *
     struct message_view message = {0};
     int rc = query_message(view, id, &scratch, &message, error);
     /* A dry run may name it as the last one, and its dead letter must be discarded somehow. */
-    if (rc != 0 && is_lost(view, topic_id, id, &scratch)) {
-        message = (struct message_view){.message.topic_id = topic_id, .position = id};
+    uint64_t lost = rc != 0 ? query_lost_position(view, topic_id, id, &scratch) : 0;
+    if (lost != 0) {
+        message = (struct message_view){.message.topic_id = topic_id, .position = lost};
         *error = (struct error){0};
         rc = 0;
     }

@@ -85,6 +85,9 @@ int query_publisher(struct view *view, uint32_t id, struct arena *arena, struct 
 /* Errors: ERR_NOT_FOUND. */
 int query_message(struct view *view, uint64_t id, struct arena *arena, struct message_view *ret,
                   struct error *error);
+/* Returns the position of a topic's message that is lost to damage; 0 for any other id. */
+uint64_t query_lost_position(struct view *view, uint32_t topic_id, uint64_t id,
+                             struct arena *arena);
 
 /* ---- Why a message is where it is ---- */
 

@@ -187,6 +187,18 @@ static int all_deliveries(struct view *view, uint64_t position, struct arena *ar
     return rc == 0 ? view_deliveries_of(view, &topic, ids, count, position, arena, ret, error) : rc;
 }
 
+uint64_t query_lost_position(struct view *view, uint32_t topic_id, uint64_t id, struct arena *arena)
+{
+    struct feed_item *items;
+    uint32_t count;
+    uint64_t position;
+    if (position_of_released(&view->transaction, id, &position, NULL) != 0 || position == 0)
+        position = id;
+    if (query_feed(view, topic_id, position, 1, 1, arena, &items, &count, NULL) != 0 || count == 0)
+        return 0;
+    return items[0].message.lost && items[0].message.id == id ? items[0].position : 0;
+}
+
 /* A message of a deleted topic is not found, although its bytes may still be stored. */
 int query_message(struct view *view, uint64_t id, struct arena *arena, struct message_view *ret,
                   struct error *error)

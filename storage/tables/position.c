@@ -3,19 +3,25 @@
 #include "storage/model/command.h"
 #include "storage/tables/body.h"
 
-int position_of(struct transaction *transaction, const struct message *message,
-                uint64_t *ret_position, struct error *error)
+int position_of_released(struct transaction *transaction, uint64_t id, uint64_t *ret_position,
+                         struct error *error)
 {
-    struct key key = key_of_u64(message->id);
+    struct key key = key_of_u64(id);
     struct slice content;
-    *ret_position = message->id;
-    if (!message_is_later(message))
-        return 0;
     *ret_position = 0;
     int rc = record_get(transaction, DATABASE_RELEASED, key_slice(&key), &content, error);
     if (rc == 0 && number_row_decode(content, ret_position) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_RELEASED, key_slice(&key));
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int position_of(struct transaction *transaction, const struct message *message,
+                uint64_t *ret_position, struct error *error)
+{
+    *ret_position = message->id;
+    if (!message_is_later(message))
+        return 0;
+    return position_of_released(transaction, message->id, ret_position, error);
 }
 
 int message_place(struct transaction *transaction, uint64_t id, struct message_place *ret_place,

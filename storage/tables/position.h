@@ -12,6 +12,9 @@
 /* *ret_position is 0 if the message is still scheduled. */
 int position_of(struct transaction *transaction, const struct message *message,
                 uint64_t *ret_position, struct error *error);
+/* *ret_position is 0 unless the message was scheduled and has been released. */
+int position_of_released(struct transaction *transaction, uint64_t id, uint64_t *ret_position,
+                         struct error *error);
 
 struct message_place {
     uint32_t topic_id;

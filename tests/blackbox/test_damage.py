@@ -130,6 +130,23 @@ def test_a_damaged_message_is_a_dead_letter(node, receiver, payload):
     wait_until(lambda: node.publisher_state(publisher)["dead"] == 0, "it is discarded")
 
 
+def test_a_damaged_message_that_was_scheduled_can_be_discarded(node, receiver):
+    """Its position is not its id, and another message lies between the two."""
+    node.topic()
+    publisher = node.publisher(receiver.url, active=False)["id"]
+    url = f"--url={node.url}"
+    sent = run_program("send", "--topic=orders", "--schedule-at=+1s", url, json.dumps(NEEDLE))
+    node.publish("between")
+    node.wait_state(int(sent.stdout), "pending")
+    flip(node, NEEDLE.encode(), 0, 0xFF)
+    node.stop()  # The running node may have a sound copy in memory.
+    assert node.start().post(f"/api/publishers/{publisher}/resume").status == 200
+    wait_until(lambda: node.publisher_state(publisher)["dead"] == 1, "it is a dead letter")
+    done = run_program("publisher", "discard", publisher, "--state=dead", url)
+    assert done.returncode == 0, done
+    assert node.publisher_state(publisher)["dead"] == 0
+
+
 @each_payload
 def test_the_rest_is_backed_up_and_restored(node, new_node, receiver, tmp_path, payload):
     node.topic()
