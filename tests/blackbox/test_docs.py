@@ -348,7 +348,7 @@ def test_recovery(machine):
 
 
 def test_security(machine):
-    in_file, in_cluster, tls, erase = blocks("docs/security.md")
+    in_file, in_cluster, *_recipe, tls, erase = blocks("docs/security.md")
     create, serve = in_file.splitlines()
     token = machine.run(create).split()[-1]
     first, _ = machine.start(serve)

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from manual import blocks, replace
+from manual import blocks, replace, wait_ready
 from marks import release_only
 from node import wait_until
 from sandbox import why_not
@@ -181,6 +181,53 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
     assert data("publisher show 3 --url $NEW")["backlog"] == 6
     assert [each["name"] for each in data("topic list")] == ["other"]
     assert data("publisher show 4")["backlog"] == 1
+
+
+@pytest.mark.parametrize("size", [pytest.param(1, marks=pytest.mark.nightly), 3])
+@pytest.mark.parametrize("kind", ["file", "cluster"])
+def test_a_lost_admin_token_is_replaced_on_every_node(machine, kind, size):
+    numbers = range(1, size + 1)
+    members = ",".join(f"{n}=127.0.0.{n}:4001" for n in numbers)
+
+    def serve(n, has_file):
+        return machine.start(
+            f"exec postoffice serve --node-id {n} --data-dir data{n} --initial-cluster {members} "
+            f"--listen 127.0.0.{n}:4000 --raft-listen 127.0.0.{n}:4001 --shutdown-delay-seconds 0 "
+            + (f"--api-tokens-file tokens{n}" if has_file else "")
+        )[0]
+
+    def wait_status(token, status, nodes=numbers):
+        curl = f"curl -s -o /dev/null -w '%{{http_code}}' -H 'authorization: Bearer {token}'"
+        for n in nodes:
+            machine.run(
+                f"until [ $({curl} 127.0.0.{n}:4000/api/audit) = {status} ]; do sleep 0.1; done"
+            )
+
+    add, create, revoke, clean_up = blocks("docs/security.md")[2:6]
+    in_cluster, in_file = replace(revoke, NAME="lost").splitlines()
+    create_lost = "postoffice token create lost --role admin --quiet"
+    if kind == "file":
+        lost = machine.run(f"{create_lost} --file tokens1; tee tokens2 <tokens1 >tokens3").strip()
+    nodes = [serve(n, kind == "file") for n in numbers]
+    if kind == "cluster":
+        wait_ready(machine)
+        lost = machine.run(create_lost).strip()
+    wait_status(lost, 200)
+
+    rescue = machine.run(replace(add, FILE="tokens1") + "printenv POSTOFFICE_TOKEN").strip()
+    if kind == "cluster":
+        machine.end(nodes[0])
+        serve(1, True)
+    wait_status(rescue, 200, [1])
+    new = machine.run(f"POSTOFFICE_TOKEN={rescue} {create}").split()[-1]
+    if kind == "cluster":
+        machine.run(f"POSTOFFICE_TOKEN={rescue} {in_cluster}")
+    else:
+        for n in numbers:
+            machine.run(replace(in_file, FILE=f"tokens{n}"))
+    machine.run(replace(clean_up, FILE="tokens1"))
+    for token, status in ((lost, 401), (rescue, 401), (new, 200)):
+        wait_status(token, status)
 
 
 def test_a_proxy_adds_the_token_for_those_who_are_signed_in(machine, token):
