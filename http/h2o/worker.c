@@ -21,7 +21,7 @@ enum {
     GROUP_MIN = 32,
     GROUP_MAX = 64,
     GATHER_US = 500,
-    DRAIN_BYTES = 256 * 1024,
+    DRAIN_BYTES = 64 * 1024,
     DRAIN_MS = 2000,
 };
 
@@ -52,8 +52,9 @@ void connection_free_if_done(struct connection *connection)
 static void on_drained(h2o_socket_t *socket, const char *error)
 {
     struct connection *connection = socket->on_close.data;
+    char unused[DRAIN_BYTES]; /* MSG_TRUNC copies nothing, but the sanitizers assume it does. */
     (void)error;
-    ssize_t length = recv(connection->fd, NULL, DRAIN_BYTES, MSG_TRUNC);
+    ssize_t length = recv(connection->fd, unused, sizeof unused, MSG_TRUNC);
     if (length == 0 || (length < 0 && errno != EAGAIN) || connection->is_cut)
         h2o_socket_close(socket);
 }
