@@ -23,7 +23,7 @@ struct trial {
     size_t kept_capacity;
     uint32_t crashes;
     struct command_result expected[OPS_MAX + 1]; /* A choice may add two commands. */
-    bool any_result[OPS_MAX];                    /* Not modelled: any answer will do. */
+    bool any_result[OPS_MAX + 1];                /* Not modelled: any answer will do. */
     uint32_t expected_count;
     uint64_t now_ms;
     uint32_t level; /* If set, it has this feature level, 5 or more, from its start to its end. */
