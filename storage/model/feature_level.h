@@ -43,6 +43,7 @@
  *                     requests whose room is made afterwards; a window of idempotency keys,
  *                     and a limit of them that grows with the disk;
  *                     body_template, ca_certificate and google_audience of publishers
+ *     8      1.0.0    the features that have this level below
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -114,7 +115,7 @@ enum {
     FEATURE_LEVEL_ROOM_LATER = 7,
     FEATURE_LEVEL_MANY_KEYS = 7,
     FEATURE_LEVEL_REVERT = 7,
-    FEATURE_LEVEL_KNOWN = 7, /* The newest that this program supports. */
+    FEATURE_LEVEL_KNOWN = 8, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,
 };
