@@ -11,7 +11,7 @@ from released_data import told_of, unpack
 pytestmark = pytest.mark.on_disk
 
 
-KNOWN = 7  # By this program.
+KNOWN = 8  # By this program.
 
 
 def level(node):
