@@ -238,6 +238,7 @@ VALUES = {
         "named": {"fullnameOverride": "other"},
     },
     "0.5.0": {},
+    "0.6.0": {},
 }
 
 

@@ -1,4 +1,4 @@
-"""Sites and centres of 0.4.0 and 0.5.0 beside today's. It needs POSTOFFICE_RELEASED."""
+"""Sites and centres of the released programs beside today's. It needs POSTOFFICE_RELEASED."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ import pytest
 from link_line import Line, links, listed, stored
 from node import BINARY, wait_until
 from receiver import Reply
-from released_data import LEVELS
+from released_data import LEVELS, since
 from test_feature_level import KNOWN, wait_level
 from test_link import check_retry_of_cancelled
 from test_released import FOLDER, needs_released
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.own_suite, pytest.mark.on_disk, needs_released]
 OLD = "the released program"
 
 
-@pytest.fixture(params=["0.4.0", "0.5.0"])
+@pytest.fixture(params=since("0.4.0"))
 def version(request):
     return request.param
 
@@ -99,7 +99,7 @@ def test_marks_and_origin_ids_outlast_the_upgrades_of_both_sides(pair, version, 
     assert site.post(f"/api/publishers/{publisher}/replay", {}).status == 202
     wait_until(lambda: len(origins(centre)) == 6, "the replay has arrived")
     assert sorted(origins(centre)[:3]) == sorted(origins(centre)[3:])
-    assert (origins(centre)[0] == listed(site, "orders")[0]["public_id"]) == (version == "0.4.0")
+    assert (origins(centre)[0] == listed(site, "orders")[0]["public_id"]) == (version != "0.5.0")
 
 
 @pytest.mark.parametrize("binary", [OLD, BINARY], ids=["old site", "new site"])

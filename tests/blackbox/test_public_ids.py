@@ -7,6 +7,7 @@ import pytest
 
 from link_line import Line, link, listed
 from node import BINARY, wait_until
+from released_data import since
 from test_feature_level import level, wait_level
 from test_link_copies import copies_of
 from test_released import FOLDER, needs_released
@@ -80,7 +81,7 @@ def released(version):
     return pytest.param(version, marks=[needs_released, pytest.mark.own_suite])
 
 
-@pytest.mark.parametrize("version", [None, released("0.4.0"), released("0.5.0")])
+@pytest.mark.parametrize("version", [None, *map(released, since("0.4.0"))])
 def test_the_origin_id_is_the_id_from_publishing(new_node, receiver, seed, request, version):
     """The link has met a centre of today's first."""
     site, centre = started(new_node, None), started(new_node, version)
@@ -97,7 +98,7 @@ def test_the_origin_id_is_the_id_from_publishing(new_node, receiver, seed, reque
         assert headers(receiver, "postoffice-origin-public-id", len(ids)) == sorted(ids)
 
 
-@pytest.mark.parametrize("version", [released("0.4.0"), released("0.5.0")])
+@pytest.mark.parametrize("version", [released(each) for each in since("0.4.0")])
 def test_stored_messages_and_keys_keep_their_ids_over_an_upgrade(new_node, seed, version):
     def origins():
         return [each["link"]["origin_id"] for each in listed(centre, "orders")]

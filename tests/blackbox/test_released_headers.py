@@ -104,6 +104,13 @@ def deliver_each_kind(node, site, receiver):
     facts = facts_of("publishing at the site", answer)
     facts |= facts_of("the message at the site", site.message(answer["id"]))
     deliveries.note("over a link", {**facts, "name of the site's token": "shop"})
+
+    node.wait_backlog(deliveries.publisher)
+    # Before 0.6.0 there are no templates.
+    if deliveries.version != "0.5.0":
+        template = json.dumps({"text": "{{/payload}}"})
+        assert node.request("PATCH", path, {"body_template": template}).status == 200
+        deliveries.note("from a template", facts_of("publishing", node.publish("a payload")))
     return deliveries.seen
 
 
