@@ -94,6 +94,17 @@ static bool backs_off(const struct attempt *error, const struct publisher_option
            may_cost_message(error, options);
 }
 
+bool breaker_backs_off(const struct breaker *breaker, const struct publisher_options *options)
+{
+    return breaker_is_open(breaker) && backs_off(&breaker->circuit.error, options);
+}
+
+bool breaker_probes_quickly(const struct breaker *breaker)
+{
+    return breaker_is_open(breaker) &&
+           breaker_wake_ms(breaker, breaker->failed_ms + UNTRIED_GAP_MS) == 0;
+}
+
 void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
                    bool has_untried)
 {

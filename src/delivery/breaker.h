@@ -48,6 +48,10 @@ static inline bool breaker_is_open(const struct breaker *breaker)
 {
     return breaker->circuit.state == CIRCUIT_OPEN;
 }
+/* Return whether it is open and untried messages wait for the planned probe, and whether the next
+ * probe follows the last one within a moment. */
+bool breaker_backs_off(const struct breaker *breaker, const struct publisher_options *options);
+bool breaker_probes_quickly(const struct breaker *breaker);
 /* Sets untried_ms. */
 void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
                    bool has_untried);

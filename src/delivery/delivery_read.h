@@ -40,7 +40,8 @@ struct delivery_read {
     struct due_range due;  /* DUE */
     uint64_t key;          /* PARKED; 0: the key with the first message. */
     bool keyed;            /* FEED: include unwanted messages with keys. */
-    bool committed;        /* The store's last commit is new enough. */
+    bool committed;        /* The store's last commit is new enough, ... */
+    uint64_t index;        /* ... once it covers this entry. */
     struct filter *filter; /* FEED, PARKED: a reference. NULL: none. */
     /* Results, in the arena of delivery_read_run(). */
     struct feed_item *items; /* FEED, DUE, OPEN, PARKED */

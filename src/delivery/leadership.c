@@ -259,10 +259,10 @@ bool leadership_wake(struct leadership *leadership, uint32_t publisher_id, uint6
 
 void leadership_run(struct leadership *leadership, uint64_t now_ms)
 {
-    leadership->restrictions.sequences =
-        catalog_identity(leadership->catalog)->level >= FEATURE_LEVEL_SEQUENCES;
-    leadership->restrictions.origins =
-        catalog_identity(leadership->catalog)->level >= FEATURE_LEVEL_ORIGINS;
+    uint32_t level = catalog_identity(leadership->catalog)->level;
+    leadership->restrictions.sequences = level >= FEATURE_LEVEL_SEQUENCES;
+    leadership->restrictions.origins = level >= FEATURE_LEVEL_ORIGINS;
+    leadership->restrictions.brief = level >= FEATURE_LEVEL_BRIEF;
     if (leadership->phase == PHASE_RUNNING)
         scheduler_run(leadership->scheduler, now_ms);
 }

@@ -7,7 +7,7 @@ static void set_options(struct pipeline *pipeline, const struct publisher_option
     struct arena texts = {0};
     struct filter_error error;
     pipeline->options_version++;
-    pipeline->expiry.sweep_ms = 0;
+    expiry_note_retry(pipeline, 0, 0);
     pipeline->options = *options;
     publisher_options_copy(&pipeline->options, &texts);
     arena_close(&pipeline->texts);
@@ -319,6 +319,7 @@ void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms)
     pipeline_drop_due(pipeline, now_ms);
     pipeline_due_at(pipeline, now_ms);
     outage_note_untried(pipeline, now_ms);
+    expiry_note_retry(pipeline, 0, now_ms + SWEEP_MS_MIN);
     pending_invalidate(&pipeline->retries.read);
     pending_invalidate(&pipeline->retries.intent);
     pipeline_distrust_memory(pipeline);
@@ -501,6 +502,11 @@ bool pipeline_is_drained(const struct pipeline *pipeline)
 bool pipeline_in_outage(const struct pipeline *pipeline)
 {
     return breaker_is_open(&pipeline->controller.breaker);
+}
+
+bool pipeline_tries_new(const struct pipeline *pipeline)
+{
+    return !breaker_backs_off(&pipeline->controller.breaker, &pipeline->options);
 }
 
 bool pipeline_waits_for_messages(const struct pipeline *pipeline)

@@ -18,7 +18,8 @@
  *
  * Messages are held back by small modules of their own: a target that is gone or wants fewer
  * (controller.h), the rate limit (bucket.h), the order (order.h), and by Retry-After, which holds the
- * whole publisher. A publisher that is held back has no messages in memory and none open.
+ * whole publisher. A publisher that is held back has no messages open, and none in memory but its next
+ * probes, if those follow within a moment.
  *
  * Use: report events, then call pipeline_step() and carry out the effects in their order.
  * pipeline_internal.h describes the state.
@@ -140,6 +141,7 @@ struct restrictions {
     /* Every member can take over several open messages of one key (pipeline_sequence.c). */
     bool sequences;
     bool origins; /* The cluster has FEATURE_LEVEL_ORIGINS. */
+    bool brief;   /* And FEATURE_LEVEL_BRIEF. */
 };
 
 static inline bool restrictions_trust_clock(const struct restrictions *restrictions,
@@ -259,6 +261,8 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
 bool pipeline_is_drained(const struct pipeline *pipeline);
 /* Returns whether the circuit is open: it sends only probes. */
 bool pipeline_in_outage(const struct pipeline *pipeline);
+/* Returns whether it would soon try a new message, if it is not paused. */
+bool pipeline_tries_new(const struct pipeline *pipeline);
 /* Returns whether a demand might be met after a read and a commit. */
 bool pipeline_may_send_soon(const struct pipeline *pipeline, uint64_t now_ms);
 /* Returns whether it has read all published messages. */

@@ -35,8 +35,10 @@ static void batch_settled(struct pipeline *pipeline, uint32_t batch, uint64_t no
             continue;
         if (slot->withdrawn)
             outage_note_untried(pipeline, now_ms);
-        if (slot->withdrawn || slot->outcome.state == DELIVERY_RETRYING)
+        if (slot->withdrawn || slot->outcome.state == DELIVERY_RETRYING) {
             pipeline_due_at(pipeline, slot->withdrawn ? now_ms : slot->outcome.next_attempt_ms);
+            expiry_note_slot(pipeline, slot, now_ms);
+        }
         sequence_settled(pipeline, slot, now_ms);
         slots_release(&pipeline->slots, slot);
     }

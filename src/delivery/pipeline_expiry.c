@@ -2,12 +2,12 @@
  *
  * Those that were never tried take no slot: a grant or an unparking opens many at once, and their
  * outcomes follow in the same entry of the log, so that no leader ever finds them open. Retries go
- * the usual way, and are settled instead of being sent. */
+ * the usual way, and are settled instead of being sent. A publisher that is held reads them by their
+ * age, because in an outage all are due. */
 #include "pipeline_internal.h"
 
 #include <stdio.h>
-
-enum { SWEEP_MS_MIN = 1000 }; /* Between two looks of a publisher that is held. */
+#include <sys/param.h>
 
 uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
                    uint32_t replay_id, uint32_t budget_from, uint64_t now_ms)
@@ -60,6 +60,59 @@ void expiry_count(struct pipeline *pipeline, uint32_t count)
 
 /* ---- While the publisher is held ---- */
 
+void expiry_note_retry(struct pipeline *pipeline, uint64_t position, uint64_t at_ms)
+{
+    pipeline->expiry.from = MIN(pipeline->expiry.from, position);
+    pipeline->expiry.retry_ms = MIN(pipeline->expiry.retry_ms, at_ms);
+    pipeline->expiry.sweep_ms = MIN(pipeline->expiry.sweep_ms, at_ms);
+}
+
+/* Returns when to look at a message that can expire, even if the clock cannot be trusted now. */
+static uint64_t look_ms(const struct pipeline *pipeline, const struct shared_message *shared,
+                        uint64_t now_ms)
+{
+    uint64_t at_ms = shared == NULL ? 0 : expiry_of(pipeline, shared, 0, 0, now_ms);
+    if (at_ms <= now_ms || at_ms == UINT64_MAX)
+        return 0;
+    return MAX(at_ms, now_ms + SWEEP_MS_MIN);
+}
+
+void expiry_note_slot(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
+{
+    if (slot->replay_id == 0 && slot->budget_from == 0)
+        expiry_note_retry(pipeline, slot->position, look_ms(pipeline, slot->shared, now_ms));
+}
+
+static void read_oldest(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                        struct pipeline_effects *effects)
+{
+    struct retries *retries = &pipeline->retries;
+    if (now_ms < pipeline->expiry.retry_ms || most == 0 || pending_in_flight(&retries->read) ||
+        pending_in_flight(&retries->intent) || pipeline->slots.used > pipeline->slots.window)
+        return;
+    pipeline_drop_due(pipeline, now_ms);
+    pending_begin(&retries->read);
+    retries->replan.read_ms = retries->untried.read_ms = 0;
+    effects->read_due = pipeline->expiry.reads = true;
+    effects->due_count = most;
+    effects->due = (struct due_range){.by_age = true,
+                                      .from_position = pipeline->expiry.from,
+                                      .in_order = sequence_may_wait(pipeline)};
+    pipeline->expiry.from = pipeline->expiry.retry_ms = UINT64_MAX; /* The result has them. */
+}
+
+uint32_t expiry_take_oldest(struct pipeline *pipeline, const struct prefetched *messages,
+                            uint32_t count, uint64_t now_ms)
+{
+    uint32_t expired = 0;
+    while (expired < count && expiry_is_over(pipeline, &messages[expired], now_ms))
+        expired++;
+    if (count > 0)
+        expiry_note_retry(pipeline, messages[0].position,
+                          look_ms(pipeline, messages[0].shared, now_ms));
+    return expired;
+}
+
 static uint32_t count_expired_retries(const struct pipeline *pipeline, uint32_t most,
                                       uint64_t now_ms)
 {
@@ -83,11 +136,9 @@ static bool is_busy(const struct pipeline *pipeline)
 static uint64_t next_expiry_ms(const struct pipeline *pipeline, uint64_t now_ms)
 {
     const struct prefetch_queue *ahead = &pipeline->feed.ahead;
-    const struct prefetch_queue *due = &pipeline->retries.due;
     const uint64_t times_ms[] = {
         ahead->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(ahead, 0), now_ms) : 0,
-        due->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(due, 0), now_ms) : 0,
-        pipeline->retries.first_due_ms};
+        MAX(pipeline->expiry.retry_ms, now_ms + 1)};
     uint64_t next_ms = now_ms + (uint64_t)pipeline->options.expire_after_seconds * 1000u;
     for (size_t i = 0; i < sizeof times_ms / sizeof *times_ms; i++)
         if (times_ms[i] > now_ms && times_ms[i] < next_ms)
@@ -112,7 +163,8 @@ uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipelin
     pipeline_propose_due(pipeline, count_expired_retries(pipeline, room, now_ms), now_ms, effects);
     unpark_step(pipeline, 0, now_ms, effects);
     pipeline_grant(pipeline, 0, now_ms, effects);
-    pipeline_read(pipeline, room, now_ms, effects);
+    pipeline_read(pipeline, 0, now_ms, effects);
+    read_oldest(pipeline, room, now_ms, effects);
     pipeline->expiry.sweeps = false;
     return is_busy(pipeline) ? 0 : next_expiry_ms(pipeline, now_ms);
 }

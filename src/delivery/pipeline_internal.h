@@ -50,6 +50,7 @@
 enum {
     GRANTS_MAX = 2,          /* In flight at once. */
     EXPIRED_MAX = 256,       /* In one grant. */
+    SWEEP_MS_MIN = 1000,     /* Between two looks for the expired messages of a held publisher. */
     ERROR_BACKOFF_MS = 1000, /* After a failed read or a refused command. */
 };
 
@@ -203,6 +204,9 @@ struct pipeline {
         uint64_t sweep_ms; /* While the publisher is held, nothing expires before. */
         bool sweeps;       /* In this step only expired messages move. */
         bool more;         /* The last grant had such, so many are read at once. */
+        uint64_t retry_ms; /* No waiting retry expires before this time, ... */
+        uint64_t from;     /* ... and none below this position ever does. */
+        bool reads;        /* retries.read is for the oldest ones. */
     } expiry;
     uint32_t passed;            /* New messages that were opened since the last retry. */
     uint64_t key_wait_until_ms; /* A new message waits for its key; 0: none. */
@@ -334,6 +338,13 @@ bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *me
 /* Returns how many expired messages one command may open, up to `most`. */
 uint32_t expiry_room(const struct pipeline *pipeline, uint32_t most);
 void expiry_count(struct pipeline *pipeline, uint32_t count);
+/* Notes that a retry, at this position or above, may expire at this time. */
+void expiry_note_retry(struct pipeline *pipeline, uint64_t position, uint64_t at_ms);
+/* Does that for a slot whose message waits in the store again. */
+void expiry_note_slot(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms);
+/* Takes the result of a read of the oldest retries. Returns how many of the first have expired. */
+uint32_t expiry_take_oldest(struct pipeline *pipeline, const struct prefetched *messages,
+                            uint32_t count, uint64_t now_ms);
 /* Settles the expired messages of a publisher that is held. Returns when to go on: UINT64_MAX for
  * never, and 0 for its next event, until which its messages must stay in memory. */
 uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);

@@ -159,7 +159,7 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     struct retries *retries = &pipeline->retries;
     bool due = retries->first_due_ms != 0 && retries->first_due_ms <= now_ms;
     const struct breaker *breaker = &pipeline->controller.breaker;
-    bool probes = breaker_is_open(breaker) && !pipeline->expiry.sweeps;
+    bool probes = breaker_is_open(breaker);
     bool untried = probes && breaker->untried_ms != 0 && retries->untried.from_ms != 0;
     bool any = (due || retries->replan.from_ms != 0) &&
                !(probes && now_ms < breaker->circuit.next_probe_ms);
@@ -191,7 +191,13 @@ void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetc
                        uint32_t count, uint64_t next_due_ms, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
-    if (!pending_finish(&retries->read))
+    bool is_current = pending_finish(&retries->read);
+    if (pipeline->expiry.reads && is_current && code == 0)
+        count = expiry_take_oldest(pipeline, messages, count, now_ms);
+    else if (pipeline->expiry.reads)
+        expiry_note_retry(pipeline, 0, 0);
+    pipeline->expiry.reads = false;
+    if (!is_current)
         return; /* pipeline_decided() has set a time for the next read. */
     if (code != 0) {
         pipeline_due_at(pipeline, now_ms + ERROR_BACKOFF_MS);

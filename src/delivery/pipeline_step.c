@@ -11,6 +11,7 @@ enum {
     /* Under a rate limit, a tenth of a second's messages are granted ahead: messages that are
      * granted but not sent would be in doubt after a crash. */
     RATE_AHEAD = 10,
+    PROBES_AHEAD = 64, /* Quick probes are read together, since each read needs a commit. */
 };
 
 /* ---- Limits ---- */
@@ -300,9 +301,12 @@ static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t n
 /* ---- The step ---- */
 
 /* Drops messages in memory: a publisher may be held back for long. */
-static void drop_messages(struct pipeline *pipeline, uint64_t now_ms)
+static void drop_messages(struct pipeline *pipeline, uint64_t until_ms, uint64_t now_ms)
 {
-    pipeline_drop_due(pipeline, now_ms);
+    const struct breaker *breaker = &pipeline->controller.breaker;
+    if (until_ms == 0 || until_ms != breaker_wake_ms(breaker, now_ms) ||
+        !breaker_probes_quickly(breaker))
+        pipeline_drop_due(pipeline, now_ms);
     unpark_stop(pipeline);
     if (!pending_in_flight(&pipeline->feed.grant))
         pipeline_restart_feed(pipeline);
@@ -321,7 +325,7 @@ static void hold(struct pipeline *pipeline, bool stopped, uint64_t until_ms, uin
     withdraw_unsent(pipeline, effects);
     uint64_t sweep_ms = stopped ? UINT64_MAX : expiry_sweep(pipeline, now_ms, effects);
     if (sweep_ms != 0)
-        drop_messages(pipeline, now_ms);
+        drop_messages(pipeline, until_ms, now_ms);
     pipeline->expiry.sweep_ms = sweep_ms == UINT64_MAX ? 0 : sweep_ms;
     effects->wake_ms = until_ms;
     wake_at(effects, pipeline->expiry.sweep_ms, now_ms);
@@ -331,6 +335,8 @@ static void hold(struct pipeline *pipeline, bool stopped, uint64_t until_ms, uin
  * take all of that first. */
 static uint32_t due_wanted(struct pipeline *pipeline, uint64_t now_ms)
 {
+    if (breaker_probes_quickly(&pipeline->controller.breaker))
+        return room(pipeline, now_ms) * PROBES_AHEAD;
     uint32_t ahead = pipeline_in_outage(pipeline) ? 0 : pipeline_window_now(pipeline, now_ms);
     return ahead != 0 ? ahead : room(pipeline, now_ms);
 }

@@ -22,6 +22,8 @@ struct delivery_port {
     void (*propose_joined)(void *context, struct slice command);
     /* Must see everything applied so far, unless the read is `committed`. */
     void (*read)(void *context, const struct delivery_read *read);
+    /* Returns the last entry that was applied. */
+    uint64_t (*applied_index)(void *context);
     /* Is asked before each step of a publisher whose target is pull://, or was so at the last one.
      * Borrows the topic until cancel(). A change is reported as leadership_wake(). */
     struct demand (*demand)(void *context, uint32_t publisher_id,

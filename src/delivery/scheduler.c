@@ -122,6 +122,7 @@ void scheduler_proposal_applied(struct scheduler *scheduler, uint64_t token,
         return;
     pipeline_applied(publisher->pipeline, (enum pipeline_command)((token >> 28) & 15u),
                      (uint32_t)token % PIPELINE_BATCHES, result->code, result->count, now_ms);
+    publisher->changed_index = 0;
     scheduler_queue_step(scheduler, publisher);
 }
 
@@ -425,7 +426,7 @@ static void check_clock(struct scheduler *scheduler, uint64_t now_ms)
     if (now_ms + CLOCK_BACK_MS >= last_ms)
         return;
     scheduler->schedules_ms = 0;
-    scheduler->failures_ms = 0;
+    scheduler->failures_ms = scheduler->probes_ms = 0;
     for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
         publisher->turn_ms = publisher->asked_ms = 0;
         if (now_ms + CLOCK_FAR_BACK_MS < last_ms)

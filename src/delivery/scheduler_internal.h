@@ -56,13 +56,15 @@ struct delivery_publisher {
     struct failure_log failure_log;
     bool paused;
     bool is_pulled;       /* Its target was pull:// at its last step. */
-    bool reads;           /* Neither paused nor in an outage: needs new messages. */
+    bool reads;           /* Needs new messages soon. */
     bool responsive;      /* The target answered the last request. */
     bool woken;           /* A request is kept for it until its next turn. */
     uint32_t sends;       /* In flight. */
     uint64_t answered_ms; /* When its target last answered. */
     uint64_t asked_ms;    /* Since when it has waited for a result. */
     uint64_t turn_ms;     /* It got no answer, and sends nothing until then. */
+    /* No later entry has changed its deliveries; 0: not known. */
+    uint64_t changed_index;
     /* Its places in queues. In `waits_to_send` it stands while it has a message to send and all
      * requests are in use. */
     struct fifo_entry to_step;

@@ -48,7 +48,7 @@ void scheduler_add_topic(struct scheduler *scheduler, uint32_t id, struct slice 
 
 void scheduler_update_readers(struct delivery_publisher *publisher)
 {
-    bool reads = !publisher->paused && !pipeline_in_outage(publisher->pipeline);
+    bool reads = !publisher->paused && pipeline_tries_new(publisher->pipeline);
     if (reads && !publisher->reads)
         publisher->topic->readers++;
     if (!reads && publisher->reads)
@@ -148,6 +148,7 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
     if (publisher == NULL)
         return;
     publisher->turn_ms = 0;
+    publisher->changed_index = 0;
     pipeline_update(publisher->pipeline, options, now_ms);
     scheduler_note_link(scheduler, publisher, false);
     scheduler_queue_step(scheduler, publisher);
@@ -157,6 +158,7 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
 static void decided(struct scheduler *scheduler, struct delivery_publisher *publisher,
                     uint64_t now_ms)
 {
+    publisher->changed_index = 0;
     pipeline_decided(publisher->pipeline, now_ms);
     scheduler_queue_step(scheduler, publisher);
 }
@@ -192,6 +194,7 @@ void scheduler_erased(struct scheduler *scheduler, const struct command_records 
     message_cache_drop(&scheduler->cache, &topic->cached);
     LIST_FOREACH(publisher, &topic->publishers, link)
     {
+        publisher->changed_index = 0;
         if (pipeline_erased(publisher->pipeline, erased->ids, erased->count, now_ms))
             recall(scheduler, pipeline_id(publisher->pipeline));
         scheduler_queue_step(scheduler, publisher);

@@ -108,8 +108,13 @@ bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publishe
         read.filter = filter_ref(pipeline_filter(pipeline));
         start(scheduler, &read, READ_PARKED);
     }
-    read = empty;
+    if (publisher->changed_index == 0 && pipeline_in_outage(pipeline))
+        publisher->changed_index = scheduler->port.applied_index(scheduler->port.context);
     if (effects->read_due) {
+        /* Thousands of publishers may probe for years, and must not each make the store commit. */
+        read = empty;
+        read.index = publisher->changed_index;
+        read.committed = read.index != 0;
         read.due = effects->due;
         read.count = effects->due_count;
         start(scheduler, &read, READ_DUE);
@@ -118,6 +123,7 @@ bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publishe
         return false;
     if (feed_from_cache(scheduler, publisher, effects, now_ms))
         return true;
+    read = empty;
     read.from = effects->feed_from;
     read.count = effects->feed_count;
     read.filter = filter_ref(pipeline_filter(pipeline));

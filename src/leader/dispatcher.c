@@ -121,6 +121,11 @@ static void on_read_done(struct read_job *job)
     free(read);
 }
 
+static uint64_t port_applied_index(void *context)
+{
+    return catalog_applied_index(((struct dispatcher *)context)->parts.catalog);
+}
+
 static void port_read(void *context, const struct delivery_read *what)
 {
     struct dispatcher *dispatcher = context;
@@ -128,7 +133,7 @@ static void port_read(void *context, const struct delivery_read *what)
     *read = (struct read){.dispatcher = dispatcher, .what = *what};
     read->job.run = run_read;
     read->job.done = on_read_done;
-    read->job.waiter.index = what->committed ? 0 : catalog_applied_index(dispatcher->parts.catalog);
+    read->job.waiter.index = what->committed ? what->index : port_applied_index(dispatcher);
     reads_submit(dispatcher->parts.reads, &read->job);
 }
 
@@ -350,6 +355,7 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts)
         .propose = port_propose,
         .propose_joined = port_propose_joined,
         .read = port_read,
+        .applied_index = port_applied_index,
         .demand = port_demand,
         .send = port_send,
         .recall = port_recall,

@@ -58,10 +58,13 @@ static int delivery_row_record(struct store *store, struct publisher_state *publ
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
+    struct attempt kept = *attempt;
+    if (outcome->brief)
+        kept.response.length = 0;
     if (store->level >= FEATURE_LEVEL_ANSWERS)
-        history_add_bounded(store, publisher, &row.history, *attempt);
+        history_add_bounded(store, publisher, &row.history, kept);
     else
-        attempt_history_add(&row.history, attempt);
+        attempt_history_add(&row.history, &kept);
     row.state = outcome->state;
     row.doubt |= outcome->state == DELIVERY_AMBIGUOUS;
     row.attempts = open->attempt - (counts(outcome) ? 0 : 1);

@@ -462,6 +462,9 @@ struct outcome {
     bool uncounted;           /* RETRYING without using up an attempt. */
     /* Refused: counts as one more in a row. */
     bool held;
+    /* Only the publisher's errors get the attempt's text, and not the message's history.
+     * FEATURE_LEVEL_BRIEF */
+    bool brief;
 };
 struct command_outcomes {
     uint32_t publisher_id;

@@ -331,7 +331,7 @@ static void outcome_serialize(struct serializer *s, struct outcome *outcome)
     serialize_enum(s, &outcome->state, DELIVERY_DELIVERED);
     serialize_check_known(s, outcome->state >= DELIVERY_RETRYING &&
                                  outcome->state != DELIVERY_DISCARDED);
-    SERIALIZE_FLAGS(s, &outcome->uncounted, &outcome->held);
+    SERIALIZE_FLAGS(s, &outcome->uncounted, &outcome->held, &outcome->brief);
     serialize_u64(s, &outcome->next_attempt_ms);
     attempt_serialize(s, &outcome->attempt);
 }

@@ -185,6 +185,10 @@ struct due_range {
     /* Only messages that have had no request, and those that a user sends again and that have had
      * none after since_ms. */
     bool untried;
+    /* Instead of the times: the messages that can expire, due or not, in the order of their
+     * positions. */
+    bool by_age;
+    uint64_t from_position;
 };
 /* Returns retries due within the range, earliest first, and when the next one is due (0: none). */
 int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,

@@ -154,9 +154,11 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
         item->key = row->key;
 }
 
-static bool was_tried(const struct delivery_row *row, const struct due_range *range)
+static bool is_excluded(const struct delivery_row *row, const struct due_range *range)
 {
     const struct attempt_history *history = &row->history;
+    if (range->by_age)
+        return is_sent_by_user(row);
     if (history->count == 0)
         return false;
     uint64_t tried_ms = history->attempts[history->count - 1].started_ms;
@@ -219,7 +221,7 @@ static int due_take(struct due *due, uint64_t position, struct error *error)
     struct delivery_row row;
     int rc = delivery_row_get(transaction, due->publisher.id, position, &row, error);
     /* A retry whose row is lost goes on waiting, and holds up no other. */
-    if (rc == 0 ? was_tried(&row, &due->range) : record_is_lost(transaction, rc))
+    if (rc == 0 ? is_excluded(&row, &due->range) : record_is_lost(transaction, rc))
         return 0;
     if (rc == 0)
         rc = due->sequence != NULL && row.ordered ? sequence_take(due, position, &row, error)
@@ -257,6 +259,24 @@ static int due_walk(struct due *due, uint64_t *ret_next_due_ms, struct error *er
     return rc == ERR_END ? 0 : rc;
 }
 
+static int age_walk(struct due *due, struct error *error)
+{
+    struct cursor cursor = {0};
+    uint32_t id = due->publisher.id;
+    int rc =
+        view_state_open(due->view, id, DELIVERY_RETRYING, due->range.from_position, &cursor, error);
+    while (rc == 0 && !items_full(&due->items)) {
+        uint64_t position;
+        rc = view_state_position(&cursor, id, DELIVERY_RETRYING, &position, error);
+        if (rc == 0)
+            rc = due_take(due, position, error);
+        if (rc == 0)
+            rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    return rc == ERR_END ? 0 : rc;
+}
+
 int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,
               size_t bytes_max, struct arena *arena, struct feed_item **ret_items,
               uint32_t *ret_count, uint64_t *ret_next_due_ms, struct error *error)
@@ -279,7 +299,7 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range, 
         rc = view_progress(view, publisher_id, &progress, error);
     }
     if (rc == 0)
-        rc = due_walk(&due, ret_next_due_ms, error);
+        rc = range.by_age ? age_walk(&due, error) : due_walk(&due, ret_next_due_ms, error);
     progress_close(&progress);
     if (rc != 0)
         return rc;

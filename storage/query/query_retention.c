@@ -5,29 +5,6 @@
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/room.h"
 
-/* Opens the cursor at the publisher's first delivery in a state, from a position on. */
-static int state_open(struct view *view, uint32_t publisher_id, enum delivery_state state,
-                      uint64_t from, struct cursor *cursor, struct error *error)
-{
-    struct key key = key_of_state(publisher_id, state, from);
-    return cursor_open_at(&view->transaction, DATABASE_DELIVERY_STATE, key_slice(&key), cursor,
-                          error);
-}
-
-/* Reads the position under such a cursor. Errors: ERR_END if it has left the publisher's state. */
-static int state_position(const struct cursor *cursor, uint32_t publisher_id,
-                          enum delivery_state state, uint64_t *ret_position, struct error *error)
-{
-    struct key prefix = key_of_u32(publisher_id);
-    key_u8(&prefix, (uint8_t)state);
-    if (!cursor_within(cursor, key_slice(&prefix)))
-        return ERR_END;
-    if (cursor->key.length != prefix.length + sizeof(uint64_t))
-        return record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE, cursor->key);
-    *ret_position = get_key_u64(cursor->key.data + prefix.length);
-    return 0;
-}
-
 /* ---- Messages ---- */
 
 /* A filter parses so many bytes in the time that it takes to skip a delivery. */
@@ -82,9 +59,9 @@ static int skip_to_discarded(struct view *view, struct expiry *expiry, struct er
         struct cursor cursor = {0};
         uint32_t id = expiry->publishers[i].id;
         uint64_t position = UINT64_MAX;
-        int rc = state_open(view, id, DELIVERY_DISCARDED, expiry->from, &cursor, error);
+        int rc = view_state_open(view, id, DELIVERY_DISCARDED, expiry->from, &cursor, error);
         if (rc == 0)
-            rc = state_position(&cursor, id, DELIVERY_DISCARDED, &position, error);
+            rc = view_state_position(&cursor, id, DELIVERY_DISCARDED, &position, error);
         cursor_close(&cursor);
         if (rc != 0 && rc != ERR_END)
             return rc;
@@ -224,9 +201,9 @@ static int letters_scan(struct view *view, struct old_letters *letters, struct e
     struct clock_leaps leaps;
     int rc = record_get_leaps(&view->transaction, &leaps, error);
     if (rc == 0)
-        rc = state_open(view, id, DELIVERY_DEAD, letters->step.from, &cursor, error);
+        rc = view_state_open(view, id, DELIVERY_DEAD, letters->step.from, &cursor, error);
     while (rc == 0) {
-        rc = state_position(&cursor, id, DELIVERY_DEAD, &letters->position, error);
+        rc = view_state_position(&cursor, id, DELIVERY_DEAD, &letters->position, error);
         if (rc != 0 || letters->count + letters->skipped == DECISION_ROWS_MAX)
             break;
         rc = letter_add(view, &leaps, letters, letters->position, error);
@@ -244,9 +221,9 @@ static int letters_kept_ms(struct view *view, uint32_t id, struct arena *arena, 
     struct cursor cursor = {0};
     struct publisher publisher = {0};
     uint64_t position;
-    int rc = state_open(view, id, DELIVERY_DEAD, 0, &cursor, error);
+    int rc = view_state_open(view, id, DELIVERY_DEAD, 0, &cursor, error);
     if (rc == 0)
-        rc = state_position(&cursor, id, DELIVERY_DEAD, &position, error);
+        rc = view_state_position(&cursor, id, DELIVERY_DEAD, &position, error);
     cursor_close(&cursor);
     if (rc == 0)
         rc = view_publisher(view, id, arena, &publisher, error);

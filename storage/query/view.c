@@ -205,3 +205,24 @@ void view_circuit(const struct progress *progress, struct arena *arena, struct c
     *ret_circuit = progress->circuit;
     ret_circuit->error.response = arena_copy(arena, progress->circuit.error.response);
 }
+
+int view_state_open(struct view *view, uint32_t publisher_id, enum delivery_state state,
+                    uint64_t from, struct cursor *cursor, struct error *error)
+{
+    struct key key = key_of_state(publisher_id, state, from);
+    return cursor_open_at(&view->transaction, DATABASE_DELIVERY_STATE, key_slice(&key), cursor,
+                          error);
+}
+
+int view_state_position(const struct cursor *cursor, uint32_t publisher_id,
+                        enum delivery_state state, uint64_t *ret_position, struct error *error)
+{
+    struct key prefix = key_of_u32(publisher_id);
+    key_u8(&prefix, (uint8_t)state);
+    if (!cursor_within(cursor, key_slice(&prefix)))
+        return ERR_END;
+    if (cursor->key.length != prefix.length + sizeof(uint64_t))
+        return record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE, cursor->key);
+    *ret_position = get_key_u64(cursor->key.data + prefix.length);
+    return 0;
+}

@@ -71,4 +71,11 @@ int view_deliveries_of(struct view *view, const struct topic *topic, const uint3
                        uint32_t count, uint64_t position, struct arena *arena,
                        struct message_view *ret, struct error *error);
 
+/* Opens the cursor at the publisher's first delivery in a state, from a position on. */
+int view_state_open(struct view *view, uint32_t publisher_id, enum delivery_state state,
+                    uint64_t from, struct cursor *cursor, struct error *error);
+/* Reads the position under such a cursor. Errors: ERR_END if it has left the publisher's state. */
+int view_state_position(const struct cursor *cursor, uint32_t publisher_id,
+                        enum delivery_state state, uint64_t *ret_position, struct error *error);
+
 #endif

@@ -138,17 +138,6 @@ def test_a_run_of_failing_messages_holds_no_good_one_back(node, new_receiver, or
     node.wait_state(node.publish("good")["id"], "delivered")
 
 
-def test_probes_do_not_each_keep_a_whole_error_page(node, new_receiver):
-    receiver = new_receiver(lambda _request: Reply(404, body=b"x" * 3000))
-    node.topic()
-    node.publisher(receiver.url, **DEFAULTS)
-    node.publish_many(range(5))
-    wait_until(lambda: circuits(node), "the circuit opens")
-    probe = node.publish(1)["id"]
-    history = wait_until(lambda: node.message(probe)["deliveries"][0]["history"], "it was tried")
-    assert history[0]["response"] == "x" * 256
-
-
 def test_a_message_that_always_times_out_becomes_a_dead_letter(node, new_receiver):
     receiver = new_receiver(lambda _request: Reply(hang=True))
     node.topic()

@@ -125,6 +125,11 @@ static void forget_read(struct read *read)
     delivery_read_close(&((struct pipeline_read *)read)->what);
 }
 
+static uint64_t port_applied_index(void *context)
+{
+    return catalog_applied_index(((struct node *)context)->catalog);
+}
+
 static void port_read(void *context, const struct delivery_read *what)
 {
     struct node *node = context;
@@ -135,8 +140,7 @@ static void port_read(void *context, const struct delivery_read *what)
     mine->read.run = run_read;
     mine->read.done = read_done;
     mine->read.forget = forget_read;
-    node_reads_submit(node, &mine->read,
-                      what->committed ? 0 : catalog_applied_index(node->catalog));
+    node_reads_submit(node, &mine->read, what->committed ? what->index : port_applied_index(node));
 }
 
 /* ---- Requests, time and randomness ---- */
@@ -205,6 +209,7 @@ struct leadership *node_leadership_new(struct node *node)
         .propose = port_propose,
         .propose_joined = port_propose_joined,
         .read = port_read,
+        .applied_index = port_applied_index,
         .send = port_send,
         .demand = pullers_demand,
         /* For other targets these come too late: the receivers get what was dispatched. */

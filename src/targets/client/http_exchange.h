@@ -86,7 +86,7 @@ struct http_exchange {
     struct attempt attempt;
     /* Those of a response that is shown, as a text list of names and values. */
     struct encoder answer_headers;
-    /* From Retry-After of a 429 or 503, in wall-clock milliseconds; or 0. */
+    /* From Retry-After of a 403, 429 or 503, in wall-clock milliseconds; or 0. */
     uint64_t hold_until_ms;
     bool stale;    /* A reused connection broke or stalled before any response, or the target has
                     * answered 408 on it. */

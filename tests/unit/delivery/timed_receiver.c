@@ -109,7 +109,7 @@ static struct timed_answer reject(struct timed_receiver *receiver, uint64_t now_
     struct timed_answer rejection =
         status == 0 ? hang(receiver, now_ms) : answer(status, now_ms, receiver->line_ms);
     receiver->rejected++;
-    if (receiver->says_retry_after && (status == 429 || status == 503))
+    if (receiver->says_retry_after && (status == 403 || status == 429 || status == 503))
         rejection.retry_after_ms = (uint64_t)receiver->pause_seconds * 1000;
     return rejection;
 }
@@ -131,7 +131,11 @@ struct timed_answer timed_receiver_take(struct timed_receiver *receiver, uint64_
         return refuse(receiver, now_ms + (uint64_t)receiver->pause_seconds * 1000, now_ms);
     if (chance < receiver->flaky_percent + receiver->hang_percent)
         return hang(receiver, now_ms);
-    if (receiver->is_down || is_poison(receiver, position))
+    bool is_down =
+        receiver->is_down || (receiver->takes_max != 0 && receiver->taken >= receiver->takes_max);
+    if (is_down && receiver->down_status != 0 && !is_poison(receiver, position))
+        return answer(receiver->down_status, now_ms, receiver->line_ms);
+    if (is_down || is_poison(receiver, position))
         return reject(receiver, now_ms);
     uint64_t done_ms = work(receiver, now_ms);
     if (done_ms == 0)

@@ -27,7 +27,9 @@ struct timed_receiver {
     uint32_t flaky_percent; /* Refused whatever their rate. */
     uint32_t hang_percent;
     bool is_unreachable;
-    bool is_down; /* Every message is poison. */
+    bool is_down;         /* Every message is poison. */
+    uint32_t takes_max;   /* It is down once it has taken so many. */
+    uint16_t down_status; /* For the good messages then; 0: as for poison. */
 
     uint16_t rejection;      /* The status for poison; 0: it hangs. */
     uint64_t poison_upto;    /* These positions, ... */

@@ -202,6 +202,8 @@ static uint64_t next_message_ms(const struct trial *trial)
     if (traffic != NULL)
         return trial->published < traffic->count ? traffic->messages[trial->published].published_ms
                                                  : 0;
+    if (trial->published_max != 0 && trial->published >= trial->published_max)
+        return 0;
     if (trial->publish_ms == 0)
         return trial->published < trial->tried + BACKLOG ? trial->now_ms : 0;
     return trial->published_ms + trial->publish_ms;
@@ -281,6 +283,8 @@ static void mutate(struct trial *trial, bool was_open)
         controller->pace.knee_ms = (double)trial->now_ms + 20000;
     if (trial->mutant == TRIAL_PLANNED_PROBES)
         controller->breaker.failed_ms = controller->breaker.circuit.next_probe_ms;
+    if (trial->mutant == TRIAL_BLAMES_PROBES)
+        controller->blames_probes = true;
     if (trial->mutant == TRIAL_STALE_RATE)
         pipeline->throttled.count = trial->tried;
     if (trial->mutant == TRIAL_RETRIES_EARLY && was_open && !pipeline_in_outage(pipeline))

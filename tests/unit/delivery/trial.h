@@ -23,6 +23,7 @@ enum trial_mutant {
     TRIAL_NO_SUSPECTS,    /* Refusals of one message are not counted. */
     TRIAL_PLANNED_PROBES, /* Untried messages wait for the planned probe. */
     TRIAL_STALE_RATE,     /* The diagnosis never forgets a delivery. */
+    TRIAL_BLAMES_PROBES,  /* A message that has failed as a probe never opens the circuit. */
 };
 
 struct trial_counts {
@@ -41,7 +42,8 @@ struct trial {
     /* The test may change these between runs. */
     struct timed_receiver receiver;
     enum trial_mutant mutant;
-    uint32_t publish_ms; /* Between two messages; 0: there is always a backlog. */
+    uint32_t publish_ms;    /* Between two messages; 0: there is always a backlog. */
+    uint32_t published_max; /* 0: no limit. */
     struct trial_counts counts;
     /* And these before the first run. */
     struct traffic *traffic; /* In place of receiver and publish_ms; may be NULL. */

@@ -88,6 +88,11 @@ static struct call *add_call(struct world *world)
     return call;
 }
 
+static uint64_t port_applied_index(void *context)
+{
+    return ((struct world *)context)->index;
+}
+
 static void port_read(void *context, const struct delivery_read *read)
 {
     struct call *call = add_call(context);
@@ -255,6 +260,7 @@ static void new_scheduler(struct world *world)
                                  .propose = port_propose,
                                  .propose_joined = port_propose_joined,
                                  .read = port_read,
+                                 .applied_index = port_applied_index,
                                  .send = port_send,
                                  .recall = port_recall,
                                  .cancel = port_cancel,
@@ -420,12 +426,26 @@ void world_apply(struct world *world)
 
 /* ---- Reads and requests that end ---- */
 
+static struct view *look_for(struct world *world, const struct delivery_read *read)
+{
+    struct view *view = NULL;
+    bool is_due = world->now_ms >= world->committed_ms + BOUND_COMMIT_MS;
+    if (!is_due && (read->committed ? read->index : world->index) <= world->committed_index) {
+        assert_int_equal(view_begin(world->store, &view, NULL), 0);
+        return view;
+    }
+    world->forced_commits += !is_due;
+    world->committed_index = world->index;
+    world->committed_ms = world->now_ms;
+    return look(world);
+}
+
 static void finish_read(struct world *world, struct call *call)
 {
     struct arena arena = {0};
     struct error error = {0};
     int rc = ERR_BUSY;
-    struct view *view = look(world);
+    struct view *view = look_for(world, &call->read);
     if (world->steady || world_random(world, 20) != 0)
         rc = delivery_read_run(&call->read, view, &arena, &error);
     view_end(view);
@@ -562,6 +582,11 @@ static void note_doubt(struct world *world)
     for (uint32_t id = 1; id <= world->publishers; id++) {
         for (uint64_t position = 1; position < WORLD_MESSAGES; position++)
             world->seen[id][position].doubtful |= world->seen[id][position].undecided;
+        /* The takeover makes these ambiguous. */
+        for (uint64_t position = 1;
+             world->options[id].guarantee == AT_MOST_ONCE && position <= world->position_last;
+             position++)
+            world->seen[id][position].settled |= is_open(world, id, position);
     }
 }
 

@@ -55,8 +55,12 @@ struct world {
     uint64_t clock_us; /* Ends turns. */
     uint64_t look_us;  /* Passes between two looks at it. */
     uint64_t index;    /* Of the last entry. */
-    bool fail;         /* Good receivers fail at random. */
-    bool steady;       /* The port is always ready, and no read fails: nothing wakes the
+    /* The commits of a node's store: every five seconds, and for a read that needs one. */
+    uint64_t committed_index;
+    uint64_t committed_ms;
+    uint32_t forced_commits;
+    bool fail;   /* Good receivers fail at random. */
+    bool steady; /* The port is always ready, and no read fails: nothing wakes the
                      * scheduler but what it waits for. */
     enum receiver receivers[WORLD_PUBLISHERS];
     struct timed_receiver *timed[WORLD_PUBLISHERS]; /* Instead of that, if it is set. */

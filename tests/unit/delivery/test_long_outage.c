@@ -1,0 +1,114 @@
+/* An outage with responses turns the backlog into retries. They must cost no commits, and still
+ * expire. */
+#include "world.h"
+
+#include "storage/model/options.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS };
+
+static struct timed_receiver receiver;
+
+static uint32_t abandoned(struct world *world, uint32_t expire_after_seconds)
+{
+    struct publisher_options options;
+    publisher_options_init(&options);
+    options.expire_after_seconds = expire_after_seconds;
+    uint32_t id = world_publisher_with(world, TOPIC, &options);
+    receiver = (struct timed_receiver){
+        .line_ms = 2, .timeout_ms = MINUTE_MS, .rejection = 404, .is_down = true};
+    world->steady = true;
+    world->timed[id] = &receiver;
+    return id;
+}
+
+static void test_probes_force_no_commit(void **state)
+{
+    struct world *world = *state;
+    for (uint32_t i = 0; i < 20; i++)
+        abandoned(world, i % 2 * 86400);
+    world_publish(world, TOPIC, 8);
+    world_run_for(world, 5 * MINUTE_MS);
+    world->forced_commits = receiver.requests = 0;
+    world_run_for(world, 5 * MINUTE_MS);
+    assert_in_range(receiver.requests, 200, 240);
+    assert_int_equal(world->forced_commits, 0);
+}
+
+static void test_a_pass_through_the_backlog_seldom_forces_a_commit(void **state)
+{
+    struct world *world = *state;
+    abandoned(world, 86400);
+    for (uint32_t i = 0; i < 400; i++) {
+        world_publish(world, TOPIC, 1);
+        world_run_for(world, 100);
+    }
+    assert_in_range(world->forced_commits, 0, 400 / 20);
+    world->forced_commits = receiver.requests = 0;
+    receiver.rejection = 500;
+    world_run_for(world, MINUTE_MS);
+    assert_in_range(receiver.requests, 400, 410);
+    assert_in_range(world->forced_commits, 0, 400 / 20);
+}
+
+/* Whatever the status, the traffic, the leader, and the messages that a user has retried. */
+static void test_messages_expire_on_time_during_an_outage(void **state)
+{
+    enum { LIMIT = 10, LATE = 3, SECONDS = 60 };
+    (void)state;
+    for (uint32_t seed = 1; seed <= 12; seed++) {
+        struct world world;
+        uint64_t published[SECONDS];
+        uint32_t retried = 0;
+        world_open(&world, seed);
+        world_topic(&world);
+        uint32_t id = abandoned(&world, LIMIT);
+        receiver.rejection = seed % 3 == 0 ? 502 : 404;
+        world_publish(&world, TOPIC, 40);
+        for (uint32_t second = 0; second < SECONDS; second++) {
+            world_publish(&world, TOPIC, 1 + (uint32_t)world_random(&world, 4 * seed));
+            published[second] = world.position_last;
+            world_run_for(&world, SECOND_MS);
+            if (second < LIMIT + LATE)
+                continue;
+            assert_in_range(world_counts(&world, id).dead + retried,
+                            published[second - LIMIT - LATE], published[second - LIMIT + 1]);
+            if (world_random(&world, 4) == 0)
+                world_decide(&world, COMMAND_RETRY, id, ++retried);
+            if (world_random(&world, 20) == 0)
+                world_crash(&world);
+        }
+        world_run_for(&world, (LIMIT + LATE) * SECOND_MS);
+        assert_int_equal(world_counts(&world, id).backlog, retried);
+        world_close(&world);
+    }
+}
+
+static void test_probes_go_on_after_the_clock_is_set_back(void **state)
+{
+    struct world *world = *state;
+    uint32_t id = abandoned(world, 0);
+    world->now_ms += 2 * HOUR_MS;
+    world_publish(world, TOPIC, 30);
+    world_run_for(world, MINUTE_MS);
+    world->now_ms -= HOUR_MS;
+    world_run_for(world, MINUTE_MS);
+    receiver.is_down = false;
+    world_run_for(world, 35 * SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 30);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_TEST(test_probes_force_no_commit, 1),
+        WORLD_TEST(test_a_pass_through_the_backlog_seldom_forces_a_commit, 2),
+        cmocka_unit_test(test_messages_expire_on_time_during_an_outage),
+        WORLD_TEST(test_probes_go_on_after_the_clock_is_set_back, 3),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
