@@ -2299,7 +2299,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             };
-            /** @description Seconds, as the header Retry-After of a 429 or 503. */
+            /** @description Seconds, as the header Retry-After of a 429 or 503, or of a 403 after five failures in a row. */
             retry_after?: number;
         };
         /** @description The request that a target would get. It has either body or body_base64. */
