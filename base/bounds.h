@@ -165,6 +165,10 @@ enum {
     BOUND_LINKS_OLD = 4096, /* Below FEATURE_LEVEL_MANY_SITES. */
     /* Links that one message passes: each adds a name and eight bytes to it. */
     BOUND_LINK_HOPS = 16,
+    /* Removed messages that a topic recognizes when a link brings them back, and as many erased ones:
+     * a backlog of a gigabyte on the way back, at 8 bytes each. Another bound needs a feature
+     * level. */
+    BOUND_TOMBSTONES = 1000 * 1000,
     /* Answers of receivers: kept of the last failure; read in all, headers and body each. */
     BOUND_RESPONSE_KEPT = 4096,
     BOUND_RESPONSE_KEPT_OLD = 256,
@@ -357,6 +361,8 @@ enum {
     /* A template is read for each request, and may repeat a large value many times. */
     BOUND_BODY_TEMPLATE = 16 * 1024,
     BOUND_FILLED_TEMPLATE = 1024 * 1024,
+    /* All filled templates in flight: a quarter of a small node's memory. */
+    BOUND_FILLED_TEMPLATES = 128 * 1024 * 1024,
 };
 
 #endif

@@ -135,7 +135,7 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         state_hash_add state_hash_subtract machine_write_deferred command_shares apply_purge
         attempt_history_leaves_doubt pipeline_admit link_judge link_apply
         link_turns_begin provenance_origin_space
-        id_space_hashed)
+        id_space_hashed tombstones_add tombstone_of provenance_goes_round)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
 
@@ -187,6 +187,10 @@ endforeach()
 sim_test(script/link_copies --script link_copies --seeds 20)
 foreach(mutant link-shares-ids link-forgets-past link-no-siblings link-no-turns)
     sim_mutant(${mutant} 200 --script link_copies)
+endforeach()
+sim_test(script/link_both_ways --script link_both_ways --seeds 20)
+foreach(mutant link-forgets-removed link-forgets-erased link-trusts-ids link-goes-round)
+    sim_mutant(${mutant} 200 --script link_both_ways)
 endforeach()
 sim_test(script/pull --script pull --seeds 20)
 foreach(mutant demand-ignored pull-unasked)

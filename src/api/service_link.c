@@ -148,6 +148,7 @@ static const struct topic *check(struct service *service, uint64_t ticket,
 /* A copy of a request, while the store is searched for its messages. */
 struct echoes {
     struct link_arrival arrival;
+    uint32_t topic_id;
     uint64_t place;
     struct link_line lines[];
 };
@@ -155,7 +156,8 @@ struct echoes {
 static int run_echoes(struct service_read *read, struct view *view, struct error *error)
 {
     struct echoes *echoes = read->data;
-    return query_link_echoes(view, echoes->place, echoes->lines, echoes->arrival.count, error);
+    return query_link_echoes(view, echoes->topic_id, echoes->place, echoes->lines,
+                             echoes->arrival.count, error);
 }
 
 static bool on_echoes(struct service_read *read)
@@ -180,12 +182,12 @@ static void keep_line(struct link_line *line, struct arena *arena)
     (void)message_provenance(&line->message, &line->provenance);
 }
 
-static void find_echoes(struct service *service, uint64_t ticket,
+static void find_echoes(struct service *service, uint64_t ticket, uint32_t topic_id,
                         const struct link_arrival *arrival)
 {
     struct service_read *read = service_read_new(service, ticket, run_echoes);
     struct echoes *echoes = memory_new(sizeof *echoes + arrival->count * sizeof *echoes->lines);
-    *echoes = (struct echoes){*arrival, own_place(service, arrival)};
+    *echoes = (struct echoes){*arrival, topic_id, own_place(service, arrival)};
     echoes->arrival.lines = echoes->lines;
     echoes->arrival.topic = arena_copy(&read->kept, arrival->topic);
     echoes->arrival.site = arena_copy(&read->kept, arrival->site);
@@ -217,7 +219,7 @@ void service_link_take(void *context, uint64_t ticket, const struct link_arrival
     if (arrival->head.test)
         answer_unstored(service, ticket, false);
     else if (has_echoes(arrival, own_place(service, arrival)))
-        find_echoes(service, ticket, arrival);
+        find_echoes(service, ticket, topic->id, arrival);
     else
         judge(service, ticket, topic->id, arrival);
 }

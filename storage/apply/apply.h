@@ -88,6 +88,11 @@ topic_expiry_publishers(struct store *store, const struct topic_state *topic, ui
 struct expired;
 int topic_remove(struct store *store, struct topic_state *topic, const struct expired *messages,
                  uint32_t count, bool drops, struct command_result *result, struct error *error);
+/* These leave tombstones of messages that are about to go, if a link could bring them back. */
+int topic_remember_removed(struct store *store, const struct topic_state *topic,
+                           const struct expired *messages, uint32_t count, struct error *error);
+int topic_remember_erased(struct store *store, const struct topic_state *topic,
+                          const struct expired *message, struct error *error);
 
 /* Cancels a scheduled message, which gives it a position before it is due: apply_release.c. */
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position, struct error *error);

@@ -50,6 +50,8 @@ static int remove_message(struct store *store, struct topic_state *topic, uint64
     const struct expired message = {
         .position = place.position, .id = id, .key = place.key, .cancelled = place.cancelled};
     rc = discard_everywhere(store, topic, &message, error);
+    if (rc == 0)
+        rc = topic_remember_erased(store, topic, &message, error);
     return rc == 0 ? topic_remove(store, topic, &message, 1, false, result, error) : rc;
 }
 

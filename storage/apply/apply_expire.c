@@ -206,7 +206,7 @@ int topic_remove(struct store *store, struct topic_state *topic, const struct ex
     struct publisher_state *publisher;
     uint64_t numbers[EXPIRE_MAX];
     uint64_t bytes = 0;
-    int rc = 0;
+    int rc = topic_remember_removed(store, topic, messages, count, error);
     for (uint32_t id = 0;
          rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
         rc = publisher_forget(store, publisher, messages, count, drops, result, error);

@@ -220,7 +220,7 @@ static int topic_purge_step(struct store *store, uint32_t topic_id, uint32_t row
         *ret_gone += gone;
     }
     static const enum database by_topic[] = {DATABASE_KEY_INDEX, DATABASE_SCHEDULED_ID,
-                                             DATABASE_LINK, DATABASE_FORMER};
+                                             DATABASE_LINK, DATABASE_FORMER, DATABASE_TOMBSTONE};
     for (size_t i = 0; rc == 0 && i < sizeof by_topic / sizeof *by_topic && *ret_gone < rows; i++) {
         rc = purge_database(store, by_topic[i], key_of_u32(topic_id), rows - *ret_gone, &gone,
                             error);

@@ -78,6 +78,7 @@ struct publisher_state *machine_next_publisher(const struct store *store, uint32
 void machine_set_publisher_options(struct publisher_state *publisher,
                                    const struct publisher_options *options)
 {
+    publisher->is_link = options->type == PUBLISHER_LINK;
     publisher->guarantee = options->guarantee;
     publisher->ordering = options->ordering;
     publisher->on_poison = options->on_poison;

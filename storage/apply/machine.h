@@ -54,6 +54,7 @@ struct publisher_state {
     uint32_t topic_id;
     bool dirty;
     bool paused;
+    bool is_link;
     enum guarantee guarantee;
     enum ordering ordering;
     enum poison on_poison;

@@ -121,6 +121,8 @@ static int decode(enum database database, struct slice key, struct slice content
         return check_former(content);
     case DATABASE_LINK:
         return link_mark_decode(content, &(struct link_mark){0});
+    case DATABASE_TOMBSTONE:
+        return content.length % sizeof(uint64_t) == 0 ? 0 : ERR_CORRUPT;
     case DATABASE_AUDIT:
         return audit_row_decode(content, &(struct audit_row){0});
     case DATABASE_FAILURE:

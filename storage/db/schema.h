@@ -48,6 +48,7 @@
  *                                                   settlement.h
  *     token       id u32                            role, topics, digest
  *     link        topic u32, space u64, publisher   the mark of a link (link_mark.h)
+ *     tomb        topic u32, cause u8, block u64    removed messages (tombstone.h)
  *     audit       number u64                        who changed what (audit.h)
  *     fail        publisher u32, class, status      counts of recent failures;
  *                                                   failure.h
@@ -65,6 +66,7 @@
  *                                   recovered messages once their host lists them no more
  *     idem_hash                     the hints of removed keys, when their bucket gets new ones
  *     replay, audit, hist, histc    the oldest, above a number of rows (base/bounds.h)
+ *     tomb                          the oldest, above BOUND_TOMBSTONES; or with the topic
  *     token                         when it is revoked
  *     link                          with the topic, by a user, or once replaced, for a new one
  *
@@ -128,7 +130,8 @@ enum {
     X(DATABASE_GONE, 32, "gone", true)                                                             \
     X(DATABASE_LINK, 33, "link", true)                                                             \
     X(DATABASE_IDEMPOTENCY_HASH, 34, "idem_hash", false)                                           \
-    X(DATABASE_FORMER, 35, "former", true)
+    X(DATABASE_FORMER, 35, "former", true)                                                         \
+    X(DATABASE_TOMBSTONE, 36, "tomb", true)
 /* The databases of the search index (index.h), which has its own environment. */
 #define INDEX_DATABASES(X)                                                                         \
     X(INDEX_META, 200, "meta", false)                                                              \

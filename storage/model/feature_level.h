@@ -118,6 +118,8 @@ enum {
     FEATURE_LEVEL_BRIEF = 8,
     FEATURE_LEVEL_DROP_LAST = 8,
     FEATURE_LEVEL_KEYS_EXPIRE = 8,
+    FEATURE_LEVEL_TOMBSTONES = 8,
+    FEATURE_LEVEL_INBOX_BODIES = 8,
     FEATURE_LEVEL_KNOWN = 8, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

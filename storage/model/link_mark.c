@@ -149,25 +149,27 @@ static enum link_verdict judge_route(const struct link_line *line, struct slice 
     bool may_be_here = false;
     for (uint32_t i = 0; i < spaces->count; i++) {
         uint64_t space = spaces->ranges[i].space;
-        if (!provenance_has_left(from, provenance_place(space, topic)))
+        uint64_t place = provenance_place(space, topic);
+        if (!provenance_has_left(from, place))
             continue;
         if (i == spaces->count - 1)
-            return line->is_foreign ? LINK_STORE_MARKED : LINK_SKIP;
+            return line->is_foreign && !provenance_goes_round(from, place) ? LINK_STORE_MARKED
+                                                                           : LINK_SKIP;
         may_be_here |= !was_published_in(line, space) || id_space_of(spaces, from->id) == space;
     }
     return may_be_here || from->maybe_duplicate ? LINK_STORE_MARKED : LINK_STORE;
 }
 
-/* A restore gives the centre a new id space. If its disk was set back instead, only a site that has
- * run since then knows better. */
+/* A restore gives the centre a new id space. If it was set back or reinstalled instead, only a site
+ * that has run since then knows better. */
 static void find_loss(struct link_mark *mark, const struct link_head *head,
                       const struct link_centre *centre)
 {
     const struct id_spaces *spaces = centre->spaces;
     uint64_t space = spaces->ranges[spaces->count - 1].space;
-    bool is_lost = mark->centre_space == 0 ? spaces->count > 1 && head->continues
-                                           : mark->centre_space != space ||
-                                                 head->acknowledged > link_mark_past(mark).position;
+    bool is_restored = mark->centre_space == 0 ? spaces->count > 1 && head->continues
+                                               : mark->centre_space != space;
+    bool is_lost = is_restored || head->acknowledged > link_mark_past(mark).position;
     mark->centre_space = space;
     mark->young |= is_lost;
     if (!is_lost || head->next <= mark->reached + 1)

@@ -13,7 +13,7 @@
  *   - is neither above the highest position, nor younger than the youngest message, that this link or
  *     another one of the site's topic has brought;
  *   - is older than the centre's restore, and may have come by another link;
- *   - is in doubt, and the link or a restore of the centre is older than the mark;
+ *   - is in doubt, and the link is older than the mark, or the centre has lost some of its lines;
  *   - is replayed, or is retried by hand and in doubt.
  *
  * A request that is behind its mark is refused at first, and only a site that gets the answer insists

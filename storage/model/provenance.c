@@ -88,6 +88,21 @@ bool provenance_has_left(const struct provenance *provenance, uint64_t place)
     return provenance_next_visit(&via, place, &(uint32_t){0});
 }
 
+static uint32_t count_visits(struct slice via, uint64_t place)
+{
+    uint32_t count = 0;
+    while (provenance_next_visit(&via, place, &(uint32_t){0}))
+        count++;
+    return count;
+}
+
+bool provenance_goes_round(const struct provenance *provenance, uint64_t place)
+{
+    struct slice via = provenance->via;
+    return count_visits(via, place) > 1 &&
+           count_visits(via, get_u64(via.data + via.length - sizeof place)) > 1;
+}
+
 void provenance_write(struct json_writer *json, const struct message *message)
 {
     struct provenance provenance;

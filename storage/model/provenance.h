@@ -43,6 +43,9 @@ uint64_t message_published_ms(const struct message *message);
 /* Returns a number that stands for one topic of one cluster, and of its copies. */
 uint64_t provenance_place(uint64_t id_space, struct slice topic);
 bool provenance_has_left(const struct provenance *provenance, uint64_t place);
+/* Returns whether the message has left both this place and its last one twice. This place alone
+ * could be a row of copies. */
+bool provenance_goes_round(const struct provenance *provenance, uint64_t place);
 /* Removes the entries of *via up to the next one of this place, and gives the lower half of the id
  * that the message had there. Returns false if there is none. */
 bool provenance_next_visit(struct slice *via, uint64_t place, uint32_t *ret_id);

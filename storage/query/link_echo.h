@@ -9,8 +9,9 @@
 
 struct view;
 
-/* Sets `is_foreign` of each line that has left this place, unless the topic has its message. */
-int query_link_echoes(struct view *view, uint64_t place, struct link_line *lines, uint32_t count,
-                      struct error *error);
+/* Sets `is_foreign` of each line that has left this place, unless the topic has its message or
+ * its tombstone. */
+int query_link_echoes(struct view *view, uint32_t topic_id, uint64_t place, struct link_line *lines,
+                      uint32_t count, struct error *error);
 
 #endif

@@ -58,6 +58,12 @@ static uint64_t restored_ms(const struct link_centre *centre)
     return centre->spaces->count > 1 ? centre->restored_ms : 0;
 }
 
+static bool has_undated_restore(const struct link_centre *centre)
+{
+    return centre->spaces->count > 1 &&
+           (centre->restored_ms == 0 || centre->level < FEATURE_LEVEL_ORIGINS);
+}
+
 static struct link_mark first_mark(const struct link_book *book, const struct link_key *key,
                                    const struct link_head *head, const struct link_centre *centre)
 {
@@ -65,7 +71,7 @@ static struct link_mark first_mark(const struct link_book *book, const struct li
                              .installation = head->id_space,
                              .site_topic_id = head->topic_id,
                              .created_ms = centre->now_ms,
-                             .young = head->continues || centre->spaces->count > 1,
+                             .young = head->continues || has_undated_restore(centre),
                              .is_whole = true};
     follow_siblings(&mark, link_book_of_space(book, key->topic_id, key->id_space));
     if (key->id_space != head->id_space) /* What it has delivered under another name is no loss. */

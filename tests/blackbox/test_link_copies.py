@@ -108,6 +108,23 @@ def test_a_copy_further_up_a_chain_skips_only_its_own_messages(shop, centre, new
     assert stored(one, SALES) == ["of one", ["of the other"]]
 
 
+def test_the_way_back_brings_nothing_that_was_erased_or_removed(shop, centre):
+    out = link(shop, centre.url, SALES)
+    sell(shop, out, "erased")
+    assert run_program("message", "erase", "1", "--force", f"--url={shop.url}").returncode == 0
+    back = link(centre, shop.url, SALES)
+    centre.wait_backlog(back)
+    assert stored(shop, SALES) == []
+    assert centre.post(f"/api/publishers/{back}/pause").status == 200
+    sell(shop, out, "removed")
+    expire(shop, left=0)
+    shop.kill()
+    shop.start()
+    assert centre.post(f"/api/publishers/{back}/resume").status == 200
+    sell(centre, back, "new")
+    assert stored(shop, SALES) == ["new"]
+
+
 def test_a_copy_stores_the_messages_of_another_whose_ids_it_has_removed(shop, centre, new_node):
     one, other = copies_of(shop, new_node, 2)
     other.publish_many(["removed"] * 3, SALES)

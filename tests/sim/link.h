@@ -17,7 +17,8 @@ struct node;
 struct world;
 
 sim_script link_run;
-sim_script link_copies_run; /* link_copies.c */
+sim_script link_copies_run;    /* link_copies.c */
+sim_script link_both_ways_run; /* link_both_ways.c */
 
 /* Returns whether the publisher with this id is a link. */
 bool link_is_publisher(const struct world *world, uint32_t id);

@@ -3,6 +3,7 @@
 
 #include "storage/apply/apply.h"
 #include "storage/query/link_intake.h"
+#include "storage/tables/tombstone.h"
 
 bool __real_link_judge(struct link_mark *mark, const struct link_arrival *arrival,
                        const struct link_centre *centre, struct link_past others,
@@ -68,4 +69,35 @@ uint64_t __wrap_id_space_hashed(uint64_t space, struct id_source source);
 uint64_t __wrap_id_space_hashed(uint64_t space, struct id_source source)
 {
     return mutant_now == MUTANT_LINK_SHARES_IDS ? space : __real_id_space_hashed(space, source);
+}
+
+int __real_tombstones_add(struct transaction *transaction, struct encoder *scratch,
+                          uint32_t topic_id, enum tombstone_cause cause,
+                          const struct tombstone *all, uint32_t count, struct error *error);
+int __wrap_tombstones_add(struct transaction *transaction, struct encoder *scratch,
+                          uint32_t topic_id, enum tombstone_cause cause,
+                          const struct tombstone *all, uint32_t count, struct error *error);
+int __wrap_tombstones_add(struct transaction *transaction, struct encoder *scratch,
+                          uint32_t topic_id, enum tombstone_cause cause,
+                          const struct tombstone *all, uint32_t count, struct error *error)
+{
+    if (mutant_now == MUTANT_LINK_FORGETS_ERASED ||
+        (mutant_now == MUTANT_LINK_FORGETS_REMOVED && cause == TOMBSTONE_REMOVED))
+        return 0;
+    return __real_tombstones_add(transaction, scratch, topic_id, cause, all, count, error);
+}
+
+struct tombstone __real_tombstone_of(uint64_t id, const struct message *message);
+struct tombstone __wrap_tombstone_of(uint64_t id, const struct message *message);
+struct tombstone __wrap_tombstone_of(uint64_t id, const struct message *message)
+{
+    return mutant_now == MUTANT_LINK_TRUSTS_IDS ? (struct tombstone){id, id}
+                                                : __real_tombstone_of(id, message);
+}
+
+bool __real_provenance_goes_round(const struct provenance *provenance, uint64_t place);
+bool __wrap_provenance_goes_round(const struct provenance *provenance, uint64_t place);
+bool __wrap_provenance_goes_round(const struct provenance *provenance, uint64_t place)
+{
+    return mutant_now != MUTANT_LINK_GOES_ROUND && __real_provenance_goes_round(provenance, place);
 }

@@ -42,6 +42,10 @@
     X(LINK_FORGETS_PAST, "link-forgets-past",                                                      \
       "a mark forgets what an earlier life of its site has brought")                               \
     X(LINK_NO_SIBLINGS, "link-no-siblings", "a centre ignores a site's other links of a topic")    \
+    X(LINK_FORGETS_REMOVED, "link-forgets-removed", "a quota leaves no tombstones")                \
+    X(LINK_FORGETS_ERASED, "link-forgets-erased", "erasing leaves none either")                    \
+    X(LINK_TRUSTS_IDS, "link-trusts-ids", "a tombstone stands for any message with its id")        \
+    X(LINK_GOES_ROUND, "link-goes-round", "a message without a tombstone always comes back")       \
     X(LINK_NO_TURNS, "link-no-turns", "a centre judges requests of two such links at once")        \
     X(DEMAND_IGNORED, "demand-ignored", "messages are granted to a receiver that does not poll")   \
     X(PULL_UNASKED, "pull-unasked", "a poll fetches a request unchecked")                          \

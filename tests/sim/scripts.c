@@ -687,6 +687,8 @@ sim_script *sim_script_named(const char *name)
 #undef X
     if (strcmp(name, "link_copies") == 0)
         return link_copies_run;
+    if (strcmp(name, "link_both_ways") == 0)
+        return link_both_ways_run;
     if (strcmp(name, "pull") == 0)
         return pullers_run;
     return strcmp(name, "link") == 0 ? link_run : NULL;

@@ -297,3 +297,17 @@ void story_add_former(struct story *story)
     fixture_apply(&story->fixture, &story->entry, &count);
     fixture_commit(&story->fixture);
 }
+
+void story_add_tombstone(struct story *story)
+{
+    struct command_level level = {.level = FEATURE_LEVEL_TOMBSTONES, .version = slice_text("0")};
+    uint32_t count;
+    command_level_encode(&story->entry, 2000, &level);
+    encode_messages(&story->entry, 2000, 1, 1, "{}");
+    uint64_t id = fixture_apply(&story->fixture, &story->entry, &count)[1].id;
+    const struct command_records erased = {
+        .topic_id = 1, .kind = RECORDS_MESSAGES, .count = 1, .ids = &id};
+    command_records_encode(&story->entry, COMMAND_ERASE, 2000, &erased);
+    assert_int_equal(fixture_apply_one(&story->fixture, &story->entry).count, 1);
+    fixture_commit(&story->fixture);
+}

@@ -390,6 +390,34 @@ static void test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore(voi
     expect(centre, "3", "3");
 }
 
+static void test_doubt_does_not_mark_a_new_site_of_a_centre_that_was_once_restored(void **state)
+{
+    struct centre *centre = *state;
+    assert_true(id_spaces_add(&centre->spaces, 5, 101, 1));
+    centre->restored_ms = 150;
+    centre->doubt = true;
+    centre->published_ms = 100;
+    expect(centre, "1", "1?");
+    centre->published_ms = 200;
+    expect(centre, "2", "2");
+}
+
+static void test_an_empty_centre_asks_for_what_was_acknowledged(void **state)
+{
+    struct centre *centre = *state;
+    centre->head.continues = true;
+    centre->head.acknowledged = 3;
+    for (int probes = 0; probes < 2; probes++) {
+        centre->head.id_space++;
+        centre->head.again = true;
+        if (probes)
+            expect(centre, "", "");
+        centre->head.again = false;
+        expect(centre, "4", "4");
+        assert_true(mark_of(centre)->lost_from == 1 && mark_of(centre)->lost_upto == 3);
+    }
+}
+
 static void test_a_copy_that_the_backup_lacks_replays_all(void **state)
 {
     struct centre *centre = *state;
@@ -547,6 +575,8 @@ int main(void)
         RAISED(test_a_link_under_a_new_name_repeats_only_lines_in_doubt),
         RAISED(test_a_second_link_of_a_topic_is_marked_whichever_comes_first),
         RAISED(test_a_new_link_of_a_restored_centre_is_marked_up_to_the_restore),
+        RAISED(test_doubt_does_not_mark_a_new_site_of_a_centre_that_was_once_restored),
+        RAISED(test_an_empty_centre_asks_for_what_was_acknowledged),
         RAISED(test_a_copy_that_the_backup_lacks_replays_all),
         RAISED(test_a_site_is_silent_when_its_most_frequent_link_is),
         TEST(test_marks_go_with_their_topic),

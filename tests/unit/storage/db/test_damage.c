@@ -207,6 +207,7 @@ static void fill_all(struct story *story)
     story_add_newest(story);
     story_add_link(story);
     story_add_former(story);
+    story_add_tombstone(story);
     command_circuit_encode(&story->entry, 2000, &circuit);
     assert_int_equal(story_tell(story).code, 0);
     story_add_hint(story);
