@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/memory.h"
 #include "base/table.h"
+#include "pull_share.h"
 #include "pull_suspects.h"
 
 #include <stdlib.h>
@@ -14,7 +15,8 @@ enum {
     AT_ONCE = 1,      /* A time that has always passed. */
     RETURN_MS = 1000, /* If the client of a poll that was woken takes longer, the next is woken. */
     LOOK_MS = 100,    /* So often a poll looks again at requests that it may not have yet. */
-    RECENT_WORKERS = 8,
+    SHARE_KEPT_MS = 500, /* For a worker between two polls. A suspect waits for longer. */
+    RECENT_WORKERS = BOUND_POLLS_EACH,
     TEST_FETCH_MS = 2 * PULL_PATIENCE_MS,
     /* Polls that may not wait are told to pause, because of their token's others or of all. */
     TOKEN_FULL_SECONDS = 1,
@@ -50,6 +52,8 @@ struct recent_worker {
     uint64_t worker;
     uint64_t until_ms;
     bool is_named;
+    uint32_t wanted;    /* What its last poll for requests has not got, ... */
+    uint64_t wanted_ms; /* ... which counts until then. */
 };
 
 struct pull_receiver {
@@ -83,7 +87,8 @@ struct pull_queue {
     uint32_t poll_count;
     bool is_stopped;
     uint64_t random;
-    uint64_t unnamed; /* The number of the last worker without a name. */
+    uint64_t unnamed;  /* The number of the last worker without a name. */
+    size_t turn_bytes; /* The work for templates in this run. */
     struct table publishers;
     struct timer_heap receiver_timers;
     struct timer_heap request_timers;
@@ -203,7 +208,8 @@ struct demand pull_queue_demand(struct pull_queue *queue, uint32_t publisher_id,
 
 /* ---- Workers ---- */
 
-static void note_recent(struct pull_receiver *receiver, const struct poll *poll, uint64_t now_ms)
+static struct recent_worker *note_recent(struct pull_receiver *receiver, const struct poll *poll,
+                                         uint64_t now_ms)
 {
     struct recent_worker *slot = receiver->recent;
     for (unsigned i = 1; i < RECENT_WORKERS && slot->worker != poll->worker; i++) {
@@ -211,7 +217,11 @@ static void note_recent(struct pull_receiver *receiver, const struct poll *poll,
         if (each->worker == poll->worker || each->until_ms < slot->until_ms)
             slot = each;
     }
-    *slot = (struct recent_worker){poll->worker, now_ms + PULL_PATIENCE_MS, poll->is_named};
+    if (slot->worker != poll->worker)
+        *slot = (struct recent_worker){.worker = poll->worker};
+    slot->until_ms = now_ms + PULL_PATIENCE_MS;
+    slot->is_named = poll->is_named;
+    return slot;
 }
 
 /* It may be any recent worker without a name, which must not count twice. */
@@ -219,7 +229,7 @@ static uint64_t new_unnamed(struct pull_queue *queue, struct pull_receiver *rece
 {
     for (unsigned i = 0; i < RECENT_WORKERS; i++)
         if (!receiver->recent[i].is_named)
-            receiver->recent[i].until_ms = 0;
+            receiver->recent[i] = (struct recent_worker){0};
     return ++queue->unnamed;
 }
 
@@ -242,6 +252,41 @@ static bool has_healthy_worker(const struct pulled_publisher *publisher, uint64_
     return false;
 }
 
+/* If all have failed they take turns, or the one that fails fastest would get everything. */
+static void add_rival(struct pull_share *share, const struct pull_suspects *suspects,
+                      bool have_all_failed, uint64_t worker, uint32_t wanted)
+{
+    uint64_t turn_ms = pull_suspects_turn_ms(suspects, worker);
+    bool wins_ties = have_all_failed && turn_ms < pull_suspects_turn_ms(suspects, share->worker);
+    if (turn_ms == 0 || have_all_failed)
+        pull_share_add(
+            share, (struct pull_rival){.worker = worker, .wanted = wanted, .wins_ties = wins_ties});
+}
+
+/* Returns how many requests a poll may take, of which the first is this publisher's. */
+static uint32_t share_of(const struct pulled_publisher *publisher, const struct poll *poll,
+                         uint64_t now_ms)
+{
+    const struct pull_receiver *receiver = publisher->receiver;
+    const struct pull_request *request;
+    const struct poll *other;
+    struct pull_share share = {.worker = poll->worker};
+    bool have_all_failed = !has_healthy_worker(publisher, now_ms);
+    TAILQ_FOREACH(other, &receiver->polls, link)
+    add_rival(&share, &publisher->suspects, have_all_failed, other->worker, other->max);
+    for (unsigned i = 0; i < RECENT_WORKERS; i++) {
+        const struct recent_worker *recent = &receiver->recent[i];
+        if (now_ms < recent->wanted_ms)
+            add_rival(&share, &publisher->suspects, have_all_failed, recent->worker,
+                      recent->wanted);
+    }
+    if (share.rival_count == 0 || poll->max == 0)
+        return poll->max;
+    TAILQ_FOREACH(request, &receiver->held, of_receiver)
+    pull_share_count_held(&share, request->worker);
+    return pull_share_size(&share, poll->max, receiver->waiting_count);
+}
+
 /* ---- Requests ---- */
 
 /* Returns NULL if the publisher has gone, or has another receiver by now. */
@@ -260,6 +305,7 @@ void pull_queue_add(struct pull_queue *queue, struct pull_request *request,
                                      .publisher_id = send->publisher_id,
                                      .token = send->token,
                                      .is_check = send->check,
+                                     .has_template = send->options->body_template.length > 0,
                                      .is_only_try = send->options->guarantee != AT_LEAST_ONCE,
                                      .timeout_ms = delivery_timeout_ms(send),
                                      .limit_ms = send->limit_ms == 0 ? 0 : now_ms + send->limit_ms,
@@ -290,7 +336,7 @@ static void stop_waiting(struct pull_queue *queue, struct pull_request *request)
         publisher->waiting--;
 }
 
-static void remove_request(struct pull_queue *queue, struct pull_request *request)
+void pull_queue_remove(struct pull_queue *queue, struct pull_request *request)
 {
     struct pull_receiver *receiver = request->receiver;
     LIST_REMOVE(request, link);
@@ -306,7 +352,7 @@ static void remove_request(struct pull_queue *queue, struct pull_request *reques
 
 static void end_request(struct pull_queue *queue, struct pull_request *request, enum pull_end end)
 {
-    remove_request(queue, request);
+    pull_queue_remove(queue, request);
     queue->events.end(queue->events.context, request, end);
 }
 
@@ -355,6 +401,7 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
     {
         const struct pulled_publisher *publisher = publisher_of(queue, request);
         if (publisher != NULL && publisher->is_allowed && !request->is_check &&
+            !(request->has_template && pull_queue_has_used_turn(queue)) &&
             (request->epoch == 0 ||
              pull_suspects_allow(&publisher->suspects, answer->worker, request->added_ms,
                                  request->is_retry, answer->now_ms) ||
@@ -388,6 +435,11 @@ bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
     return true;
 }
 
+void pull_queue_count_filling(struct pull_queue *queue, size_t bytes)
+{
+    queue->turn_bytes += bytes;
+}
+
 static void renew(struct pull_queue *queue, struct pull_request *request, uint64_t now_ms)
 {
     timer_heap_set(&queue->request_timers, &request->timer,
@@ -415,22 +467,23 @@ static void note_reading(struct pull_queue *queue, const struct pull_receiver *r
         renew(queue, request, now_ms);
 }
 
-/* Where failures and answers alternate the message is to blame, and would go round for ever. */
+/* A proxy before a dead service answers 502 to 504, but such a request may have arrived. Where
+ * failures and answers alternate the message is to blame, and would go round for ever. */
 static void note_result(struct pulled_publisher *publisher, struct pull_request *request,
-                        bool was_reached, uint64_t now_ms)
+                        uint32_t status, uint64_t now_ms)
 {
-    if (was_reached) {
+    if (status != 0 && (status < 502 || status > 504)) {
         pull_suspects_remove(&publisher->suspects, request->worker);
         return;
     }
     bool alternates = pull_suspects_add(&publisher->suspects, request->worker,
                                         now_ms - request->fetched_ms, now_ms);
     request->goes_back =
-        request->epoch != 0 && !alternates && has_healthy_worker(publisher, now_ms);
+        status == 0 && request->epoch != 0 && !alternates && has_healthy_worker(publisher, now_ms);
 }
 
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
-                                       uint64_t receipt, bool was_reached, uint64_t now_ms)
+                                       uint64_t receipt, uint32_t status, uint64_t now_ms)
 {
     struct pull_request *request;
     LIST_FOREACH(request, &queue->by_receipt[receipt % BUCKETS], by_receipt)
@@ -440,10 +493,10 @@ struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice na
         return NULL;
     struct pulled_publisher *publisher = publisher_of(queue, request);
     if (publisher != NULL)
-        note_result(publisher, request, was_reached, now_ms);
+        note_result(publisher, request, status, now_ms);
     request->receiver->reporter = request->worker;
     request->receiver->seen_ms = now_ms;
-    remove_request(queue, request);
+    pull_queue_remove(queue, request);
     return request;
 }
 
@@ -551,10 +604,10 @@ static void remove_poll(struct pull_queue *queue, struct pull_receiver *receiver
 }
 
 static struct pull_answer answer_of(struct pull_receiver *receiver, const struct poll *poll,
-                                    uint64_t now_ms)
+                                    uint32_t share, uint64_t now_ms)
 {
     return (struct pull_answer){.ticket = poll->ticket,
-                                .room = now_ms <= poll->fresh_until_ms ? poll->max : 0,
+                                .room = now_ms <= poll->fresh_until_ms ? share : 0,
                                 .retry_seconds = poll->retry_seconds,
                                 .publishers = receiver->allowed,
                                 .receiver = receiver,
@@ -564,16 +617,22 @@ static struct pull_answer answer_of(struct pull_receiver *receiver, const struct
 }
 
 static void answer_poll(struct pull_queue *queue, struct pull_receiver *receiver, struct poll *poll,
-                        uint64_t now_ms)
+                        uint32_t share, uint64_t now_ms)
 {
-    struct pull_answer answer = answer_of(receiver, poll, now_ms);
+    struct pull_answer answer = answer_of(receiver, poll, share, now_ms);
+    uint32_t max = poll->max;
+    uint32_t room = answer.room;
     if (poll->max > 0)
         receiver->seen_ms = now_ms;
     if (poll->end_ms <= now_ms && poll->end_ms > poll->fresh_until_ms)
         answer.has_more = wake_publishers(queue, receiver) || receiver->waiting_count > 0;
-    note_recent(receiver, poll, now_ms);
+    struct recent_worker *recent = note_recent(receiver, poll, now_ms);
     remove_poll(queue, receiver, poll);
     queue->events.answer(queue->events.context, &answer);
+    if (max > 0) {
+        recent->wanted = max - (room - answer.room);
+        recent->wanted_ms = now_ms + SHARE_KEPT_MS;
+    }
 }
 
 void pull_queue_stop(struct pull_queue *queue)
@@ -596,18 +655,22 @@ static uint64_t serve_polls(struct pull_queue *queue, struct pull_receiver *rece
     TAILQ_FOREACH_SAFE(poll, &receiver->polls, link, next)
     {
         any.worker = poll->worker;
-        bool has_work = pull_queue_peek(queue, &any) != NULL;
+        const struct pull_request *first = pull_queue_peek(queue, &any);
+        uint32_t share = first == NULL ? 0 : share_of(publisher_of(queue, first), poll, now_ms);
+        uint64_t look_ms = now_ms + (pull_queue_has_used_turn(queue) ? 1 : LOOK_MS);
+        bool has_work = share > 0;
         bool is_fresh = now_ms <= poll->fresh_until_ms;
         bool wakes = has_work && !is_fresh && receiver->waiting_count > receiver->expected;
         if (wakes) {
-            receiver->expected += poll->max;
+            /* No share can be kept for a worker without a name, so those are woken one by one. */
+            receiver->expected += poll->is_named ? share : poll->max;
             receiver->expected_ms = now_ms + RETURN_MS;
         }
         if (wakes || (has_work && is_fresh) || poll->end_ms <= now_ms)
-            answer_poll(queue, receiver, poll, now_ms);
+            answer_poll(queue, receiver, poll, share, now_ms);
         else
-            next_ms = sooner(
-                next_ms, sooner(poll->end_ms, receiver->waiting_count > 0 ? now_ms + LOOK_MS : 0));
+            next_ms =
+                sooner(next_ms, sooner(poll->end_ms, receiver->waiting_count > 0 ? look_ms : 0));
     }
     return next_ms;
 }
@@ -633,10 +696,16 @@ static void serve(struct pull_queue *queue, struct pull_receiver *receiver, uint
 void pull_queue_run(struct pull_queue *queue, uint64_t now_ms)
 {
     struct timer *timer;
+    queue->turn_bytes = 0;
     while ((timer = timer_heap_take(&queue->request_timers, now_ms)) != NULL)
         expire(queue, container_of(timer, struct pull_request, timer), now_ms);
     while ((timer = timer_heap_take(&queue->receiver_timers, now_ms)) != NULL)
         serve(queue, container_of(timer, struct pull_receiver, timer), now_ms);
+}
+
+bool pull_queue_has_used_turn(const struct pull_queue *queue)
+{
+    return queue->turn_bytes >= BOUND_TURN_BYTES;
 }
 
 uint64_t pull_queue_next_ms(const struct pull_queue *queue)

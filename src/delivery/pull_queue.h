@@ -10,7 +10,8 @@
  * *absent* when it has had neither a poll nor a fetched request for PULL_PATIENCE_MS.
  *
  * A *worker* is known by its `fetcher`, or else by the results that it brings. One that has failed
- * comes after the others (pull_suspects.h), as long as a healthy one is there.
+ * comes after the others (pull_suspects.h), as long as a healthy one is there. A poll leaves
+ * requests for the workers that hold fewer (pull_share.h).
  *
  * Use: report events, then call pull_queue_run() at pull_queue_next_ms(). Times are monotonic.
  * Thread: the loop. */
@@ -34,6 +35,7 @@ struct pull_request {
     uint32_t publisher_id;
     uint64_t token;
     bool is_check;
+    bool has_template;
     bool is_only_try; /* Under at_most_once: an early time-out would only make it ambiguous. */
     uint32_t timeout_ms;
     uint64_t limit_ms; /* A test, or a request with an allowance, ends by then; 0: no limit. */
@@ -106,9 +108,10 @@ void pull_queue_cancel(struct pull_queue *queue, uint32_t publisher_id);
 
 /* ---- Polls ---- */
 
-/* Removes and returns the fetched request that this receiver has a result for, or returns NULL. */
+/* Removes and returns the fetched request that this receiver has a result for, or returns NULL.
+ * `status` is as in struct pull_result. */
 struct pull_request *pull_queue_settle(struct pull_queue *queue, struct slice name,
-                                       uint64_t receipt, bool was_reached, uint64_t now_ms);
+                                       uint64_t receipt, uint32_t status, uint64_t now_ms);
 /* Opens a poll, whatever its results. Errors: ERR_CONFLICT if another fetcher serves the token's
  * links: each would get a part of the messages. */
 int pull_queue_poll(struct pull_queue *queue, const struct pull_poll *poll, uint64_t ticket,
@@ -119,6 +122,10 @@ struct pull_request *pull_queue_peek(const struct pull_queue *queue,
 /* Fetches that request. Returns false if it was not allowed, and has ended. */
 bool pull_queue_fetch(struct pull_queue *queue, struct pull_answer *answer,
                       struct pull_request *request, uint64_t now_ms);
+/* Removes a request that cannot be sent. That says nothing about its worker. */
+void pull_queue_remove(struct pull_queue *queue, struct pull_request *request);
+/* Counts the work for a template. Beyond BOUND_TURN_BYTES, requests with one wait for the next run. */
+void pull_queue_count_filling(struct pull_queue *queue, size_t bytes);
 /* Gives a request the time to read its answer, which has so many bytes in all. */
 void pull_queue_allow_reading(struct pull_queue *queue, const struct pull_answer *answer,
                               struct pull_request *request, size_t bytes);
@@ -128,6 +135,8 @@ void pull_queue_stop(struct pull_queue *queue);
 /* ---- Acting ---- */
 
 void pull_queue_run(struct pull_queue *queue, uint64_t now_ms);
+/* Returns whether the last run has reached that bound: let the loop turn before the next. */
+bool pull_queue_has_used_turn(const struct pull_queue *queue);
 uint64_t pull_queue_next_ms(const struct pull_queue *queue); /* 0: never. */
 
 /* ---- State ---- */

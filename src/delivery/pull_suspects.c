@@ -66,6 +66,12 @@ bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker)
     return suspect != NULL && !suspect->has_recovered;
 }
 
+uint64_t pull_suspects_turn_ms(const struct pull_suspects *suspects, uint64_t worker)
+{
+    const struct pull_suspect *suspect = find(suspects, worker);
+    return suspect == NULL || suspect->has_recovered ? 0 : suspect->until_ms;
+}
+
 /* The pause grows with the time that it has been failing, since its line may be metered. */
 void pull_suspects_note_fetch(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms)
 {

@@ -1,5 +1,5 @@
 /* pull_suspects.h - the workers that have failed at their last request of one publisher: they have
- * not reached their service, or brought no result in time.
+ * not reached their service, have reported 502 to 504, or have brought no result in time.
  *
  * A *suspect* gets single requests with pauses between them, and only those that the others have left.
  * So it takes no work from a healthy worker, and shows when it has recovered.
@@ -30,6 +30,8 @@ bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t
 /* Notes that its service has answered. */
 void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker);
 bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker);
+/* Returns when a suspect's next turn is due, which each failure puts off; 0: it is none. */
+uint64_t pull_suspects_turn_ms(const struct pull_suspects *suspects, uint64_t worker);
 void pull_suspects_note_fetch(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
 /* Returns whether a worker may have a request that has waited since `added_ms`. */
 bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, uint64_t added_ms,

@@ -149,6 +149,8 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
                                   now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - ended,
                                  sent ? answered : publisher->responsive);
+        scheduler_count_filled(scheduler, publisher,
+                               publisher->filled_bytes - result->filled_bytes);
         final = pipeline_report(publisher->pipeline, result, now_ms);
         scheduler_wake_senders(scheduler);
         scheduler_queue_step(scheduler, publisher);
@@ -283,11 +285,16 @@ static void send_request(struct scheduler *scheduler, struct delivery_publisher 
                          struct delivery_send *send, uint64_t now_ms)
 {
     do {
+        size_t filled_bytes = 0;
+        send->ret_filled_bytes = &filled_bytes;
         send->epoch = scheduler->options.epoch;
         send->topic = publisher->topic->name;
         scheduler->statistics.doubtful += send->doubt;
         scheduler->turn_bytes += send->shared->size;
         scheduler->port.send(scheduler->port.context, send);
+        send->ret_filled_bytes = NULL;
+        scheduler->turn_bytes += delivery_filling_cost(send, filled_bytes);
+        scheduler_count_filled(scheduler, publisher, publisher->filled_bytes + filled_bytes);
     } while (send->rest > 0 && pipeline_dispatch(publisher->pipeline, now_ms, send));
 }
 
@@ -300,7 +307,9 @@ static void send_all(struct scheduler *scheduler, struct delivery_publisher *pub
         return;
     }
     bool woken = scheduler_take_turn(scheduler, publisher);
-    while (pipeline_has_ready(publisher->pipeline) && scheduler_may_send(scheduler, publisher) &&
+    while (pipeline_has_ready(publisher->pipeline) &&
+           !scheduler_lacks_memory(scheduler, publisher) &&
+           scheduler_may_send(scheduler, publisher) &&
            pipeline_dispatch(publisher->pipeline, now_ms, &send)) {
         scheduler_note_request(publisher, now_ms);
         if (cautious && publisher->sends < SCHEDULER_FIRST_REQUESTS)
@@ -374,6 +383,7 @@ static void step(struct scheduler *scheduler, struct delivery_publisher *publish
     send_all(scheduler, publisher, most != UINT32_MAX, now_ms);
     /* What was sent has used up the rate limit until then. */
     uint64_t wake_ms = sooner(effects.wake_ms, pipeline_limited_until_ms(pipeline, now_ms));
+    wake_ms = sooner(wake_ms, scheduler_memory_wake_ms(scheduler, publisher, now_ms));
     timer_heap_set(&scheduler->timers, &publisher->timer,
                    sooner(wake_ms, scheduler_caution_ends_ms(publisher, most)));
 }

@@ -1,6 +1,7 @@
 /* scheduler_internal.h - shared by the files of the scheduler: scheduler.c (results of the port,
  * and which pipeline acts next), scheduler_publishers.c (topics and publishers), scheduler_share.c
- * (who may send), scheduler_caution.c (how many requests a publisher begins with),
+ * (who may send), scheduler_templates.c (memory for filled templates),
+ * scheduler_caution.c (how many requests a publisher begins with),
  * scheduler_reads.c (reads for pipelines), scheduler_links.c (beats of idle links) and scheduler_release.c (scheduled messages). */
 #ifndef POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 #define POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
@@ -39,6 +40,7 @@ struct delivery_topic {
     LIST_HEAD(, delivery_publisher) publishers;
     uint64_t overtaken_ms; /* When scheduler_would_overtake() last looked. */
     uint64_t overdue_ms;   /* Too many messages were due by then, and some are left; 0: none. */
+    size_t filled_bytes;   /* Of its publishers. */
     uint32_t readers;      /* Publishers with `reads` set. */
     struct fifo waits_for_messages; /* Publishers to step on the next one. */
 };
@@ -60,6 +62,7 @@ struct delivery_publisher {
     bool responsive;      /* The target answered the last request. */
     bool woken;           /* A request is kept for it until its next turn. */
     uint32_t sends;       /* In flight. */
+    size_t filled_bytes;  /* Of the templates of those. */
     uint64_t answered_ms; /* When its target last answered. */
     uint64_t asked_ms;    /* Since when it has waited for a result. */
     uint64_t turn_ms;     /* It got no answer, and sends nothing until then. */
@@ -102,6 +105,7 @@ struct scheduler {
     uint32_t trials;      /* Those of them that belong to unresponsive publishers. */
     uint32_t kept;        /* Requests that are kept for publishers. */
     uint32_t active;      /* Publishers that are not paused. */
+    size_t filled_bytes;  /* Of all publishers. */
     struct encoder command;
     struct scheduler_statistics statistics;
 };
@@ -135,6 +139,16 @@ void scheduler_stop_waiting(struct delivery_publisher *publisher);
 /* Sets how many requests a publisher has in flight, and whether it is responsive. */
 void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publisher *publisher,
                               uint32_t sends, bool responsive);
+
+/* scheduler_templates.c: returns whether the publisher's next request must wait for memory. */
+bool scheduler_lacks_memory(const struct scheduler *scheduler,
+                            const struct delivery_publisher *publisher);
+/* Returns when such a publisher looks again; 0: it does not wait. */
+uint64_t scheduler_memory_wake_ms(const struct scheduler *scheduler,
+                                  const struct delivery_publisher *publisher, uint64_t now_ms);
+/* Sets the size of the filled templates that a publisher has in flight. */
+void scheduler_count_filled(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                            size_t bytes);
 
 /* scheduler_caution.c: notes a request before it is counted, and a result. */
 void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_ms);

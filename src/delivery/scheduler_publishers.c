@@ -100,6 +100,7 @@ void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_
     if (publisher->sends > 0 || publisher->is_pulled)
         scheduler->port.cancel(scheduler->port.context, publisher_id);
     scheduler_count_requests(scheduler, publisher, 0, false);
+    scheduler_count_filled(scheduler, publisher, 0);
     publisher_free(publisher);
     scheduler_shares_grew(scheduler);
 }

@@ -39,7 +39,17 @@ struct delivery_send {
     uint32_t patience;                 /* Its time-out is doubled so often. */
     const struct inbox_options *inbox; /* Of its topic, borrowed; may be NULL. */
     bool wants_new_secret;             /* Of that inbox (src/leader/secret_choice.h). */
+    /* A target that fills a body_template during send() writes the result's size here, and repeats it
+     * in its report. May be NULL. */
+    size_t *ret_filled_bytes;
 };
+
+/* Returns what filling a template counts toward BOUND_TURN_BYTES. Reading its placeholders takes far
+ * longer than copying as many bytes. */
+static inline size_t delivery_filling_cost(const struct delivery_send *send, size_t filled_bytes)
+{
+    return filled_bytes + 16 * send->options->body_template.length;
+}
 
 /* Returns the time-out of its request. A check is brief, since thousands may wait for silent
  * addresses. */
@@ -94,6 +104,8 @@ struct target_result {
     uint64_t hold_until_ms;
     enum target_fault fault; /* Of a failed attempt. */
     enum inbox_secret secret;
+    uint64_t message_id; /* It is set with `secret`. */
+    size_t filled_bytes; /* As send() has written it. */
     uint32_t sending_ms; /* How long the upload took; 0: less than a moment. */
     /* One request may carry many messages, whose results come one after the other. */
     bool follows;      /* This is not its first one. */

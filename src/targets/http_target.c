@@ -161,6 +161,8 @@ static void end(struct request *request, struct target_result *result)
     result->publisher_id = request->publisher_id;
     result->token = request->token;
     result->secret = request->outgoing.renewal.secret;
+    result->message_id = request->shared->message.id;
+    result->filled_bytes = request->outgoing.filled_bytes;
     result->body = request->outgoing.body;
     if (request->outgoing.is_too_large)
         result->fault = FAULT_OF_MESSAGE;
@@ -412,6 +414,8 @@ static void http_target_send(struct delivery_target *target, const struct delive
                                              .signer = http->signer,
                                              .verifier = http->verifier};
     outgoing_make(&request->outgoing, send, &context);
+    if (send->ret_filled_bytes != NULL)
+        *send->ret_filled_bytes = request->outgoing.filled_bytes;
     request->call.exchange.body = request->outgoing.body;
     set_headers(request);
     http_exchange_set_certificate(&request->call.exchange, send->options->client_certificate,

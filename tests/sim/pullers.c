@@ -264,8 +264,9 @@ void pullers_proposed(struct node *node, const struct command *command)
 bool pullers_settle(struct node *node, uint64_t receipt, bool was_reached, bool *goes_back)
 {
     for (uint32_t name = 0; name < PULL_TOKENS; name++) {
-        struct pull_request *queued = pull_queue_settle(queue_of(node), slice_text(names[name]),
-                                                        receipt, was_reached, node_clock_ms(node));
+        struct pull_request *queued =
+            pull_queue_settle(queue_of(node), slice_text(names[name]), receipt,
+                              was_reached ? 200 : 0, node_clock_ms(node));
         if (queued == NULL)
             continue;
         *goes_back = queued->goes_back;

@@ -103,12 +103,13 @@ struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send
     const struct message *message = &send->shared->message;
     struct encoder *made = &outgoing->made;
     bool use_made = true;
-    made->length = 0;
+    made->length = outgoing->filled_bytes = 0;
     outgoing->is_binary = outgoing->is_too_large = false;
     switch (send->options->body_format) {
     case BODY_PAYLOAD:
         use_made = send->options->body_template.length > 0;
         outgoing->is_too_large = use_made && !fill_template(made, send, public_id);
+        outgoing->filled_bytes = outgoing->is_too_large ? BOUND_FILLED_TEMPLATE : made->length;
         break;
     case BODY_PAYLOAD_WITH_ATTRIBUTES:
         use_made = write_with_attributes(made, message);

@@ -24,7 +24,8 @@ struct outgoing {
     /* Points to the message's payload, or to `made`. */
     struct slice body;
     struct encoder made;
-    bool is_binary; /* The body need not be UTF-8. */
+    size_t filled_bytes; /* Of its template, up to the limit; 0: it has none. */
+    bool is_binary;      /* The body need not be UTF-8. */
     /* Lines "name: value", each with a terminating NUL. */
     struct encoder headers;
     uint32_t header_count;

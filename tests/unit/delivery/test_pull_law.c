@@ -1,6 +1,7 @@
 /* The law of pull: while one healthy worker polls, a message under at_least_once waits at most the
  * larger of seconds_timeout and wait_seconds, plus ten seconds, for each worker or connection that has
  * failed. Its backoff, its order and a rate limit come on top.
+ * A worker whose service answers 502 to 504 is avoided, and healthy workers share a backlog.
  *
  * The real scheduler, store and queue serve workers that are generated from a seed.
  * POSTOFFICE_PULL_SEEDS says how many. */
@@ -19,14 +20,15 @@ enum {
     TICK_MS = 50,
     WORKERS_MAX = 4,
     HELD_MAX = 16,
+    FORWARD_MAX = 64,
     MESSAGES = 120,
     FAULTS_MS = 30 * 1000, /* Workers fail within so long. */
     SLACK_MS = 10 * 1000,
     LARGE_BYTES = 1000 * 1000,
 };
 
-enum fault { HEALTHY, DIES, FREEZES, MOVES, LOSES_SERVICE, SERVICE_HANGS, FAULTS };
-enum rule_off { ALL_RULES, WORKERS_UNKNOWN, READING_UNSAID };
+enum fault { HEALTHY, DIES, FREEZES, MOVES, LOSES_SERVICE, SERVICE_HANGS, BAD_GATEWAY };
+enum rule_off { ALL_RULES, WORKERS_UNKNOWN, READING_UNSAID, GATEWAYS_TRUSTED, WORKERS_ALIKE };
 
 struct worker {
     uint64_t fetcher;
@@ -37,8 +39,10 @@ struct worker {
     uint64_t ticket;  /* Of its last poll; its remainder is the worker's number. */
     uint64_t next_ms; /* It polls then, also if the last poll has no answer. */
     uint64_t read_ms; /* It reads an answer until then. */
-    uint64_t receipts[HELD_MAX];
+    uint64_t receipts[FORWARD_MAX];
     uint32_t count;
+    uint32_t job_ms;  /* If set, its service does one job at a time, ... */
+    uint64_t done_ms; /* ... and ends the first one then. */
 };
 
 struct request {
@@ -59,9 +63,10 @@ struct run {
     struct {
         uint64_t published_ms;
         uint64_t delivered_ms;
-        uint32_t timeouts;
+        uint32_t backoffs;
     } messages[MESSAGES + 1]; /* By position. */
     uint32_t delivered;
+    uint32_t gateway_errors;
 };
 
 static struct run *run_of(void *world)
@@ -109,12 +114,19 @@ static bool on_allows(void *context, struct pull_request *queued)
     return scheduler_admit(world->scheduler, queued->publisher_id, queued->token, world->now_ms);
 }
 
+static uint16_t status_of(const struct run *run, enum attempt_class class)
+{
+    return (uint16_t)(class == ATTEMPT_OK         ? 200
+                      : class == ATTEMPT_HTTP_5XX ? 502 + run->gateway_errors % 3
+                                                  : 0);
+}
+
 static void report(struct run *run, struct pull_request *queued, enum attempt_class class)
 {
     struct request *request = container_of(queued, struct request, queued);
     uint64_t now_ms = run->world.now_ms;
     const struct attempt attempt = {.class = class,
-                                    .status = class == ATTEMPT_OK ? 200 : 0,
+                                    .status = status_of(run, class),
                                     .started_ms = queued->fetched_ms,
                                     .duration_ms = (uint32_t)(now_ms - queued->fetched_ms)};
     const struct target_result result = {
@@ -122,7 +134,10 @@ static void report(struct run *run, struct pull_request *queued, enum attempt_cl
         .token = queued->token,
         .end = queued->receipt == 0 || queued->goes_back ? TARGET_NOT_SENT : TARGET_ATTEMPTED,
         .attempt = &attempt};
-    run->messages[request->position].timeouts += class == ATTEMPT_TIMEOUT;
+    run->messages[request->position].backoffs +=
+        class == ATTEMPT_TIMEOUT || class == ATTEMPT_HTTP_5XX;
+    run->gateway_errors += class == ATTEMPT_HTTP_5XX;
+    assert_false(class == ATTEMPT_HTTP_5XX && queued->goes_back);
     if (class == ATTEMPT_OK) {
         run->messages[request->position].delivered_ms = now_ms;
         run->delivered++;
@@ -164,6 +179,40 @@ static void on_answer(void *world, struct pull_answer *answer)
         worker->next_ms = worker->read_ms = now_ms + (worker->count > 0 ? run->reading_ms : 0);
 }
 
+static void settle(struct run *run, uint64_t receipt, enum fault fault)
+{
+    enum attempt_class class = fault == HEALTHY       ? ATTEMPT_OK
+                               : fault == BAD_GATEWAY ? ATTEMPT_HTTP_5XX
+                                                      : ATTEMPT_CONNECT;
+    uint32_t status =
+        fault == BAD_GATEWAY && run->off == GATEWAYS_TRUSTED ? 500 : status_of(run, class);
+    struct pull_request *queued =
+        pull_queue_settle(run->queue, slice_text("w"), receipt, status, run->world.now_ms);
+    if (queued != NULL)
+        report(run, queued, class);
+}
+
+/* Like `forward`, it keeps a poll open while its service works. */
+static void work_slowly(struct run *run, struct worker *worker, uint64_t now_ms)
+{
+    struct pull_poll poll = {.name = slice_text("w"),
+                             .fetcher = run->off == WORKERS_ALIKE ? 1 : worker->fetcher,
+                             .wait_seconds = run->wait_seconds};
+    if (worker->count > 0 && worker->done_ms <= now_ms) {
+        settle(run, worker->receipts[0], HEALTHY);
+        memmove(worker->receipts, worker->receipts + 1, --worker->count * sizeof(uint64_t));
+        assert_int_equal(pull_queue_poll(run->queue, &poll, 0, now_ms), 0);
+    }
+    if (worker->count == 0 || worker->done_ms <= now_ms)
+        worker->done_ms = now_ms + worker->job_ms;
+    poll.max = worker->max - worker->count;
+    if (now_ms < worker->next_ms || poll.max == 0)
+        return;
+    worker->ticket += WORKERS_MAX;
+    worker->next_ms = UINT64_MAX;
+    assert_int_equal(pull_queue_poll(run->queue, &poll, worker->ticket, now_ms), 0);
+}
+
 /* One that has lost its service, or whose service hangs, goes on polling as fast as it can. */
 static void work(struct run *run, struct worker *worker, uint64_t now_ms)
 {
@@ -179,12 +228,8 @@ static void work(struct run *run, struct worker *worker, uint64_t now_ms)
         assert_int_equal(pull_queue_poll(run->queue, &poll, 0, now_ms), 0);
     if (now_ms < worker->next_ms)
         return;
-    for (uint32_t i = 0; fault != SERVICE_HANGS && i < worker->count; i++) {
-        struct pull_request *queued =
-            pull_queue_settle(run->queue, poll.name, worker->receipts[i], fault == HEALTHY, now_ms);
-        if (queued != NULL)
-            report(run, queued, fault == HEALTHY ? ATTEMPT_OK : ATTEMPT_CONNECT);
-    }
+    for (uint32_t i = 0; fault != SERVICE_HANGS && i < worker->count; i++)
+        settle(run, worker->receipts[i], fault);
     worker->count = 0;
     worker->ticket += WORKERS_MAX;
     worker->next_ms = now_ms + run->wait_seconds * 1000u + SLACK_MS / 2;
@@ -224,8 +269,9 @@ static void run_free(struct run *run)
     free(run);
 }
 
-/* A worker without a name that brings no results cannot be told from a new one. */
-static void generate(struct run *run)
+/* A worker without a name that brings no results cannot be told from a new one. That matters
+ * where its failures cost a backoff. */
+static void generate(struct run *run, bool has_gateways)
 {
     struct world *world = &run->world;
     run->options.timeout_seconds = ONE_OF(run, 30, 30, 5, 60);
@@ -240,14 +286,18 @@ static void generate(struct run *run)
         struct worker *worker = &run->workers[i];
         worker->ticket = WORKERS_MAX + i;
         worker->max = ONE_OF(run, 1, 10, HELD_MAX);
-        worker->fault = i == healthy ? HEALTHY : (enum fault)(1 + world_random(world, FAULTS - 1));
+        worker->fault =
+            i == healthy ? HEALTHY : (enum fault)(1 + world_random(world, SERVICE_HANGS));
+        if (worker->fault == LOSES_SERVICE && has_gateways)
+            worker->fault = BAD_GATEWAY;
         worker->fails_ms = world->now_ms + world_random(world, FAULTS_MS);
         worker->returns_ms =
             worker->fails_ms + (worker->fault == DIES ? UINT32_MAX
                                 : worker->fault == MOVES
                                     ? 3000
                                     : ONE_OF(run, 2000, 40000, UINT32_MAX, UINT32_MAX));
-        if (worker->fault == SERVICE_HANGS || run->answer_bytes > 0 || world_random(world, 2) == 0)
+        if (worker->fault == SERVICE_HANGS || worker->fault == BAD_GATEWAY ||
+            run->answer_bytes > 0 || world_random(world, 2) == 0)
             worker->fetcher = UINT64_MAX - i;
     }
 }
@@ -265,7 +315,7 @@ static void deliver_all(struct run *run, uint32_t burst)
                 run->messages[++published].published_ms = world->now_ms;
         }
         for (uint32_t i = 0; i < run->worker_count; i++)
-            work(run, &run->workers[i], world->now_ms);
+            (run->workers[i].job_ms > 0 ? work_slowly : work)(run, &run->workers[i], world->now_ms);
         world_run_for(world, TICK_MS);
         pull_queue_run(run->queue, world->now_ms);
     }
@@ -301,7 +351,7 @@ static uint32_t find_late(const struct run *run)
                            : run->wait_seconds;
     for (uint32_t position = 1; position <= MESSAGES; position++) {
         uint64_t due_ms = free_ms(run, position) + (uint64_t)failed * (seconds * 1000 + SLACK_MS);
-        for (uint32_t i = 0; i < run->messages[position].timeouts && i < failed; i++)
+        for (uint32_t i = 0; i < run->messages[position].backoffs && i < failed; i++)
             due_ms += (uint64_t)run->options.retry_seconds * 1100 << i;
         if (run->messages[position].delivered_ms == 0 ||
             run->messages[position].delivered_ms > due_ms)
@@ -314,26 +364,31 @@ static bool law_holds(uint64_t seed, enum rule_off off)
 {
     struct run *run = run_new(seed);
     run->off = off;
-    generate(run);
+    generate(run, seed % 2 == 0);
     deliver_all(run, ONE_OF(run, 1, 1, 4, 20));
     uint32_t late = find_late(run);
     if (late != 0 && off == ALL_RULES)
-        print_error("seed %lu: message %u has waited %ld ms, with %u time-outs of %u s; order %d, "
-                    "rate %u, faults %d %d %d %d\n",
-                    (unsigned long)seed, late,
-                    (long)(run->messages[late].delivered_ms - free_ms(run, late)),
-                    run->messages[late].timeouts, run->options.timeout_seconds,
-                    run->options.ordering, run->options.rate_limit_per_minute,
-                    run->workers[0].fault, run->workers[1].fault, run->workers[2].fault,
-                    run->workers[3].fault);
+        print_error(
+            "seed %lu: message %u has waited %ld ms, with %u backoffs, time-out %u s; order %d, "
+            "rate %u, faults %d %d %d %d\n",
+            (unsigned long)seed, late,
+            (long)(run->messages[late].delivered_ms - free_ms(run, late)),
+            run->messages[late].backoffs, run->options.timeout_seconds, run->options.ordering,
+            run->options.rate_limit_per_minute, run->workers[0].fault, run->workers[1].fault,
+            run->workers[2].fault, run->workers[3].fault);
     run_free(run);
     return late == 0;
 }
 
-static void test_messages_move_while_one_healthy_worker_polls(void **state)
+static uint64_t count_seeds(void)
 {
     const char *given = getenv("POSTOFFICE_PULL_SEEDS");
-    uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : DEFAULT_SEEDS;
+    return given != NULL ? strtoull(given, NULL, 10) : DEFAULT_SEEDS;
+}
+
+static void test_messages_move_while_one_healthy_worker_polls(void **state)
+{
+    uint64_t seeds = count_seeds();
     uint32_t red = !law_holds(2327, ALL_RULES); /* Three services hang, and meet one message. */
     (void)state;
     for (uint64_t seed = 1; seed <= seeds; seed++)
@@ -349,6 +404,73 @@ static void test_the_law_breaks_without_suspects_and_with_the_whole_allowance(vo
             assert_true(seed < DEFAULT_SEEDS);
 }
 
+/* Returns whether equal workers need at most 1.3 times the ideal time. */
+static bool share_backlog(uint64_t seed, enum rule_off off)
+{
+    struct run *run = run_new(seed);
+    uint32_t job_ms = ONE_OF(run, 500, 1000, 3000);
+    run->off = off;
+    run->worker_count = ONE_OF(run, 2, 3, WORKERS_MAX, WORKERS_MAX);
+    for (uint32_t i = 0; i < run->worker_count; i++)
+        run->workers[i] = (struct worker){.fetcher = i + 1,
+                                          .max = ONE_OF(run, 2, 10, FORWARD_MAX, FORWARD_MAX),
+                                          .ticket = WORKERS_MAX + i,
+                                          .job_ms = job_ms};
+    deliver_all(run, MESSAGES);
+    uint64_t percent = (run->world.now_ms - run->messages[1].published_ms) * 100 /
+                       (MESSAGES * job_ms / run->worker_count);
+    if (percent > 130 && off == ALL_RULES)
+        print_error("seed %lu: %lu %% of the ideal time\n", (unsigned long)seed,
+                    (unsigned long)percent);
+    run_free(run);
+    return percent <= 130;
+}
+
+/* Returns whether a broken worker fails only a few messages, even if the other has failed for a moment. */
+static bool avoid_gateway(uint64_t seed, enum rule_off off)
+{
+    struct run *run = run_new(seed);
+    uint64_t broken = world_random(&run->world, 2);
+    run->off = off;
+    run->worker_count = 2;
+    for (uint32_t i = 0; i < run->worker_count; i++) {
+        uint64_t fails_ms = run->world.now_ms + world_random(&run->world, FAULTS_MS);
+        run->workers[i] = (struct worker){
+            .fetcher = i + 1,
+            .max = FORWARD_MAX,
+            .ticket = WORKERS_MAX + i,
+            .fault = BAD_GATEWAY,
+            .fails_ms = fails_ms,
+            .returns_ms = i == broken ? UINT64_MAX : fails_ms + ONE_OF(run, 0, 1000)};
+    }
+    deliver_all(run, ONE_OF(run, 1, 2));
+    bool holds = run->delivered == MESSAGES && run->gateway_errors <= MESSAGES / 10;
+    if (!holds && off == ALL_RULES)
+        print_error("seed %lu: %u failures\n", (unsigned long)seed, run->gateway_errors);
+    run_free(run);
+    return holds;
+}
+
+static void check_law(bool (*holds)(uint64_t seed, enum rule_off off), enum rule_off needed)
+{
+    for (uint64_t seed = 1; seed <= count_seeds() / 4; seed++)
+        assert_true(holds(seed, ALL_RULES));
+    for (uint64_t seed = 1; holds(seed, needed); seed++)
+        assert_true(seed < DEFAULT_SEEDS);
+}
+
+static void test_slow_workers_share_a_backlog(void **state)
+{
+    (void)state;
+    check_law(share_backlog, WORKERS_ALIKE);
+}
+
+static void test_a_worker_behind_a_bad_gateway_is_avoided(void **state)
+{
+    (void)state;
+    check_law(avoid_gateway, GATEWAYS_TRUSTED);
+}
+
 static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void **state)
 {
     (void)state;
@@ -361,7 +483,7 @@ static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void *
         deliver_all(run, MESSAGES);
         assert_int_equal(run->delivered, MESSAGES);
         for (uint32_t position = 1; position <= MESSAGES; position++)
-            assert_int_equal(run->messages[position].timeouts, 0);
+            assert_int_equal(run->messages[position].backoffs, 0);
         run_free(run);
     }
 }
@@ -371,6 +493,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_messages_move_while_one_healthy_worker_polls),
         cmocka_unit_test(test_the_law_breaks_without_suspects_and_with_the_whole_allowance),
+        cmocka_unit_test(test_slow_workers_share_a_backlog),
+        cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
         cmocka_unit_test(test_large_answers_arrive_over_a_thin_line_without_a_time_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

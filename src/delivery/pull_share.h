@@ -1,0 +1,32 @@
+/* pull_share.h - how many of the waiting requests one worker takes: it leaves so many that the others
+ * who ask for work can hold as many as it does. A faster worker holds fewer, and so gets more.
+ * No I/O. Thread: any; plain data. */
+#ifndef POSTOFFICE_DELIVERY_PULL_SHARE_H
+#define POSTOFFICE_DELIVERY_PULL_SHARE_H
+
+#include "base/bounds.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct pull_rival {
+    uint64_t worker;
+    uint32_t wanted;
+    uint32_t held;
+    bool wins_ties;
+};
+
+struct pull_share {
+    uint64_t worker; /* The one whose share it is. */
+    uint32_t held;
+    uint32_t rival_count;
+    struct pull_rival rivals[2 * BOUND_POLLS_EACH];
+};
+
+/* Adds a worker that asks for work, unless it is known or there is no room. */
+void pull_share_add(struct pull_share *share, struct pull_rival rival);
+/* Counts a request that any worker holds. Call it once the rivals are added. */
+void pull_share_count_held(struct pull_share *share, uint64_t worker);
+uint32_t pull_share_size(const struct pull_share *share, uint32_t wanted, uint32_t waiting);
+
+#endif
