@@ -4,10 +4,27 @@
 
 #include <stdlib.h>
 
-struct choice {
-    uint64_t until_ms;       /* Tells the changes of the secret apart. */
-    enum inbox_secret taken; /* INBOX_SECRET_ANY: the last request was refused. */
+enum { REFUSALS_KEPT = 128 };
+
+struct refusal {
+    uint64_t message_id;
+    enum inbox_secret secret;
 };
+
+struct choice {
+    uint64_t until_ms; /* Tells the changes of the secret apart. */
+    bool wants_new;    /* For a message that was not refused. */
+    uint64_t refused;  /* Messages so far, of which the last are in the ring. */
+    struct refusal refusals[REFUSALS_KEPT];
+};
+
+static struct refusal *find_refusal(struct choice *choice, uint64_t message_id)
+{
+    for (size_t i = 0; i < choice->refused && i < REFUSALS_KEPT; i++)
+        if (choice->refusals[i].message_id == message_id)
+            return &choice->refusals[i];
+    return NULL;
+}
 
 bool secret_choice_wants_new(struct secret_choices *choices, const struct delivery_send *send)
 {
@@ -20,9 +37,9 @@ bool secret_choice_wants_new(struct secret_choices *choices, const struct delive
         table_set(&choices->publishers, send->publisher_id, choice);
     }
     if (choice->until_ms != until_ms)
-        *choice = (struct choice){until_ms, INBOX_SECRET_OLD};
-    return choice->taken == INBOX_SECRET_ANY ? send->attempt % 2 == 0
-                                             : choice->taken == INBOX_SECRET_NEW;
+        *choice = (struct choice){.until_ms = until_ms};
+    const struct refusal *last = find_refusal(choice, send->shared->message.id);
+    return last != NULL ? last->secret == INBOX_SECRET_OLD : choice->wants_new;
 }
 
 /* An outage or a limit says nothing about the signature. */
@@ -31,15 +48,26 @@ static bool is_refusal(uint16_t status)
     return status != 0 && status != 429 && (status < 502 || status > 504);
 }
 
+/* A message that always fails must not keep turning the others to the wrong secret. */
+static void note_refusal(struct choice *choice, const struct target_result *result)
+{
+    struct refusal *refusal = find_refusal(choice, result->message_id);
+    if (refusal == NULL) {
+        refusal = &choice->refusals[choice->refused++ % REFUSALS_KEPT];
+        choice->wants_new = result->secret == INBOX_SECRET_OLD;
+    }
+    *refusal = (struct refusal){result->message_id, result->secret};
+}
+
 void secret_choice_learn(struct secret_choices *choices, const struct target_result *result)
 {
     struct choice *choice = table_get(&choices->publishers, result->publisher_id);
     if (choice == NULL || result->secret == INBOX_SECRET_ANY || result->end != TARGET_ATTEMPTED)
         return;
     if (result->attempt->class == ATTEMPT_OK)
-        choice->taken = result->secret;
+        choice->wants_new = result->secret == INBOX_SECRET_NEW;
     else if (is_refusal(result->attempt->status))
-        choice->taken = INBOX_SECRET_ANY;
+        note_refusal(choice, result);
 }
 
 void secret_choice_forget(struct secret_choices *choices, uint32_t publisher_id)

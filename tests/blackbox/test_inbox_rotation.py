@@ -80,3 +80,14 @@ def test_an_outage_does_not_change_the_secret(shared, name, new_receiver):
     receiver = new_receiver(lambda request: outage.pop() if outage else check(request))
     options = {"ordering": "strict", "dead_statuses": [401], **QUICK}
     wait_delivered(shared, shared.publisher(receiver.url, name, **options))
+
+
+@pytest.mark.parametrize("ordering", ["none", "strict"])
+def test_an_open_circuit_tries_the_new_secret(shared, name, new_receiver, ordering):
+    store_and_change(shared, name, "github", OTHER)
+    receiver = new_receiver(checking("github", OTHER))
+    receiver.down()
+    made = shared.publisher(receiver.url, name, ordering=ordering, **QUICK)
+    wait_until(lambda: shared.publisher_state(made["id"])["state"] == "circuit_open", "it is open")
+    receiver.up()
+    wait_delivered(shared, made)

@@ -1,0 +1,71 @@
+/* Whatever was refused before, a webhook gets its receiver's secret within two attempts. The number of
+ * the attempt stands still, as with an open circuit. */
+#include "src/leader/secret_choice.h"
+#include "tests/random.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+/* Returns whether it is taken by a receiver with this secret; INBOX_SECRET_ANY: it always fails. */
+static bool deliver(struct secret_choices *choices, uint64_t id, enum inbox_secret wanted)
+{
+    static const struct inbox_options inbox = {.previous_secret_until_ms = 1};
+    static const struct attempt taken = {.class = ATTEMPT_OK, .status = 200};
+    static const struct attempt refused = {.class = ATTEMPT_HTTP_4XX, .status = 401};
+    const struct delivery_send send = {.publisher_id = 1,
+                                       .attempt = 1,
+                                       .inbox = &inbox,
+                                       .shared =
+                                           shared_message_new(id, &(struct message){.id = id})};
+    enum inbox_secret secret =
+        secret_choice_wants_new(choices, &send) ? INBOX_SECRET_NEW : INBOX_SECRET_OLD;
+    const struct target_result result = {.publisher_id = 1,
+                                         .message_id = id,
+                                         .secret = secret,
+                                         .attempt = secret == wanted ? &taken : &refused};
+    secret_choice_learn(choices, &result);
+    shared_message_unref(send.shared);
+    return secret == wanted;
+}
+
+static void test_a_webhook_is_refused_at_most_once_between_messages_that_always_fail(void **state)
+{
+    enum { BAD = 3 };
+    struct secret_choices choices = {0};
+    uint64_t random = random_seed(1);
+    (void)state;
+    for (uint64_t id = BAD + 1; id < 5000; id++) {
+        enum inbox_secret wanted = random_below(&random, 2) ? INBOX_SECRET_NEW : INBOX_SECRET_OLD;
+        bool is_taken = deliver(&choices, id, wanted);
+        for (uint32_t count = random_below(&random, 4); count > 0; count--)
+            (void)deliver(&choices, 1 + random_below(&random, BAD), INBOX_SECRET_ANY);
+        assert_true(is_taken || deliver(&choices, id, wanted));
+    }
+    secret_choice_forget(&choices, 0);
+}
+
+static void test_a_backlog_finds_the_secret_and_keeps_it_beside_a_bad_message(void **state)
+{
+    (void)state;
+    for (int is_new = 0; is_new < 2; is_new++) {
+        struct secret_choices choices = {0};
+        for (uint64_t id = 2; id < 1000; id++) {
+            (void)deliver(&choices, 1, INBOX_SECRET_ANY);
+            assert_true(deliver(&choices, id, is_new ? INBOX_SECRET_NEW : INBOX_SECRET_OLD) ||
+                        id == 2);
+        }
+        secret_choice_forget(&choices, 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_webhook_is_refused_at_most_once_between_messages_that_always_fail),
+        cmocka_unit_test(test_a_backlog_finds_the_secret_and_keeps_it_beside_a_bad_message),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
