@@ -25,6 +25,11 @@ static void add_inboxes(struct request *request, struct trouble_list *list)
             .advice = "Remove the cause, then have the sender redeliver: some never repeat one.",
             .command = troubles_print(list, "postoffice topic refusals %.*s", (int)name.length,
                                       (const char *)name.data)};
+        if (trouble == TROUBLE_ID_REUSED) {
+            entry->text = "Its inbox has dropped a webhook with a known id and another body.";
+            entry->advice =
+                "Set inbox_id to something that is unique for each event, or remove it.";
+        }
     }
 }
 

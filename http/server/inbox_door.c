@@ -86,13 +86,20 @@ const struct topic *inbox_door_topic(struct request *request)
     return topic;
 }
 
-bool inbox_door_has_path(const struct request *request)
+/* Returns the path without its leading slashes. */
+static struct slice segments_of(const struct request *request)
 {
     struct slice path = request->path;
     if (endpoint_take_scheme(&path) != 0)
         path = slice_after(path, endpoint_authority_length(path));
     while (path.length > 0 && path.data[0] == '/')
         path = slice_after(path, 1);
+    return path;
+}
+
+bool inbox_door_has_path(const struct request *request)
+{
+    struct slice path = segments_of(request);
     return slice_is(slice_take_until(&path, '/'), "in");
 }
 
@@ -121,7 +128,18 @@ static const struct topic *inbox_of_path(struct request *request)
     return find_inbox(request, name);
 }
 
-static void list_refusal(struct request *request, const struct topic *topic, int status)
+/* Some senders append a path of their own, and get 404. */
+static const struct topic *inbox_above_path(struct request *request)
+{
+    struct slice path = segments_of(request), name;
+    return slice_take_prefix(&path, "in/") &&
+                   percent_decode(slice_take_until(&path, '/'), &request->arena, &name)
+               ? find_inbox(request, name)
+               : NULL;
+}
+
+static void list_refusal(struct request *request, const struct topic *topic, int status,
+                         struct slice reason)
 {
     struct encoder names = {0};
     for (uint32_t i = 0; i < request->field_count; i++) {
@@ -136,7 +154,7 @@ static void list_refusal(struct request *request, const struct topic *topic, int
                                               .status = (uint16_t)status,
                                               .last_ms = clock_wall_ms(),
                                               .body_bytes = request->body.length,
-                                              .reason = reason_of(request, status),
+                                              .reason = reason,
                                               .headers = encoder_slice(&names)});
     encoder_close(&names);
 }
@@ -183,15 +201,41 @@ static enum inbox_result result_of(const struct request *request, int status)
 void inbox_door_note_answer(struct request *request, int status)
 {
     const struct topic *topic = request->is_webhook ? find_inbox(request, request->parameter)
+                                : status == 404     ? inbox_above_path(request)
                                 : status >= 400     ? inbox_of_path(request)
                                                     : NULL;
     if (topic == NULL)
         return;
     if (status >= 400)
-        list_refusal(request, topic, status);
+        list_refusal(request, topic, status, reason_of(request, status));
     inbox_watch_count(&request->server->door.watch, topic, result_of(request, status),
                       resembles_sender(request, &topic->options.inbox, status),
                       uv_now(request->server->loop));
+}
+
+void inbox_door_note_reused_id(struct request *request)
+{
+    const struct topic *topic = find_inbox(request, request->parameter);
+    if (topic == NULL)
+        return;
+    list_refusal(request, topic, 200,
+                 slice_text("It was dropped as a duplicate, but the first webhook with its id had "
+                            "another body. inbox_id must be unique for each event."));
+    inbox_watch_note_reused_id(&request->server->door.watch, topic->id,
+                               uv_now(request->server->loop));
+}
+
+/* Only the leader sees that an id is reused. */
+static void on_refusal_told(void *context, const struct inbox_refusal *refusal)
+{
+    struct inbox_door *door = context;
+    if (refusal->status == 200)
+        inbox_watch_note_reused_id(&door->watch, refusal->topic_id, uv_now(door->timer.loop));
+}
+
+void inbox_door_add_refusals(struct inbox_door *door, struct slice news)
+{
+    inbox_refusals_add_news(&door->refusals, news, on_refusal_told, door);
 }
 
 /* ---- Other methods, and the next leader ---- */

@@ -47,6 +47,10 @@ const struct topic *inbox_door_topic(struct request *request);
 bool inbox_door_has_path(const struct request *request);
 /* Counts the answer, and lists a refusal, if the request was for an inbox. */
 void inbox_door_note_answer(struct request *request, int status);
+/* Notes a webhook that is dropped as a duplicate although its body differs. */
+void inbox_door_note_reused_id(struct request *request);
+/* Takes in another node's refusals. */
+void inbox_door_add_refusals(struct inbox_door *door, struct slice news);
 
 /* Takes a request with another method than POST. Returns whether it was a check of an inbox's URL,
  * and is answered, or waits because it may be one. */

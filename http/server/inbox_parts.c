@@ -106,8 +106,8 @@ static void add_hash(struct encoder *key, struct slice bytes)
 }
 
 /* The key is the sender's id, behind a letter for its form and the token's scope. A request without
- * an id is known by its signed time and its body, and without those not at all. The request's hash
- * stays zero, because a sender's repetition may have other bytes. */
+ * an id is known by its signed time and its body, and without those not at all. A repetition may have
+ * other bytes, so the body is hashed only where a user has chosen the id, which may not be unique. */
 const struct idempotency *inbox_key(struct request *request, const struct topic *topic)
 {
     static_assert(5 + BOUND_IDEMPOTENCY_KEY + INBOX_SCOPE_HASH_SIZE <= IDEMPOTENCY_KEY_MAX,
@@ -136,5 +136,9 @@ const struct idempotency *inbox_key(struct request *request, const struct topic 
     *once = (struct idempotency){.scope = topic->id,
                                  .route = is_scoped ? IDEMPOTENT_INBOX_SCOPED : IDEMPOTENT_INBOX,
                                  .key = arena_copy(&request->arena, encoder_slice(key))};
+    enum inbox_kind kind = topic->options.inbox.kind;
+    if ((kind == INBOX_HMAC || kind == INBOX_TOKEN) &&
+        backend->level(backend->context) >= FEATURE_LEVEL_INBOX_BODIES)
+        idempotency_hash(request->body, once->request_hash);
     return once;
 }

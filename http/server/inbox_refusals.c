@@ -162,14 +162,18 @@ void inbox_refusals_take_news(struct inbox_refusals *refusals, struct encoder *o
     }
 }
 
-void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news)
+void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
+                             void (*added)(void *context, const struct inbox_refusal *refusal),
+                             void *context)
 {
     struct decoder in = decoder_of(news);
     while (decoder_left(&in) > 0) {
         struct inbox_refusal refusal = {0};
         refusal_serialize(&(struct serializer){.in = &in}, &refusal);
-        if (!in.failed)
-            enter(refusals, refusal)->refusal.count = refusal.count;
+        if (in.failed)
+            return;
+        enter(refusals, refusal)->refusal.count = refusal.count;
+        added(context, &refusal);
     }
 }
 

@@ -17,7 +17,7 @@
 struct inbox_refusal {
     uint32_t topic_id;
     uint32_t node_id;
-    uint16_t status;
+    uint16_t status; /* 200: its id was known, with another body. */
     uint64_t count;
     uint64_t last_ms;
     uint64_t body_bytes;  /* Of the last one. */
@@ -38,8 +38,10 @@ void inbox_refusals_add(struct inbox_refusals *refusals, struct inbox_refusal re
 
 /* Appends the entries that inbox_refusals_add() has changed since the last call. */
 void inbox_refusals_take_news(struct inbox_refusals *refusals, struct encoder *out);
-/* Takes in another node's news, as far as they are well-formed. */
-void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news);
+/* Takes in another node's news, as far as they are well-formed, and calls back for each. */
+void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
+                             void (*added)(void *context, const struct inbox_refusal *refusal),
+                             void *context);
 
 /* Writes a topic's entries as a list, the newest first. */
 void inbox_refusals_write(const struct inbox_refusals *refusals, uint32_t topic_id,

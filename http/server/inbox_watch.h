@@ -28,7 +28,7 @@ enum inbox_result {
     INBOX_RESULTS,
 };
 
-enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE };
+enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE, TROUBLE_ID_REUSED };
 /* Returns its name in the API; NULL for none. */
 const char *inbox_trouble_text(enum inbox_trouble trouble);
 
@@ -43,6 +43,8 @@ void inbox_watch_close(struct inbox_watch *watch);
 /* Counts an answer of this node. */
 void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
                        enum inbox_result result, bool resembles_sender, uint64_t now_ms);
+/* Notes that any node has dropped a webhook with a known id and another body. */
+void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms);
 
 void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
 /* Takes in another node's news, as far as they are well-formed. */

@@ -125,7 +125,7 @@ static int find(struct store *store, struct slice key, struct idempotency_row *r
 static void replay(const struct idempotency *request, const struct idempotency_row *row,
                    struct command_result *result)
 {
-    if (memcmp(row->request_hash, request->request_hash, sizeof row->request_hash) != 0) {
+    if (!idempotency_matches(request, row->request_hash)) {
         result->code = ERR_CONFLICT;
         return;
     }

@@ -11,6 +11,16 @@ void idempotency_hash(struct slice body, uint8_t ret_hash[REQUEST_HASH_SIZE])
     memcpy(ret_hash, hash.digest, sizeof hash.digest);
 }
 
+bool idempotency_matches(const struct idempotency *request, const uint8_t hash[REQUEST_HASH_SIZE])
+{
+    static const uint8_t any[REQUEST_HASH_SIZE];
+    bool is_webhook =
+        request->route == IDEMPOTENT_INBOX || request->route == IDEMPOTENT_INBOX_SCOPED;
+    return memcmp(hash, request->request_hash, sizeof any) == 0 ||
+           (is_webhook && (memcmp(hash, any, sizeof any) == 0 ||
+                           memcmp(request->request_hash, any, sizeof any) == 0));
+}
+
 struct idempotency idempotency_recovered(const struct recovered_key *key)
 {
     struct idempotency request = {.route = IDEMPOTENT_RECOVERY, .key = slice_of(key, sizeof *key)};

@@ -319,10 +319,10 @@ def test_refusals_say_why_and_leave_no_trace_on_disk(new_node):
     assert [post(node, "in", b"x" * 3000, each).status for each in "12"] == [200, 507]
     listed = refusals(node, "in")
     assert [(each["status"], each["count"]) for each in listed] == [
-        (507, 1), (413, 1), (405, 1), (415, 1), (413, 1), (413, 1), (401, 30),
+        (507, 1), (413, 1), (404, 1), (405, 1), (415, 1), (413, 1), (413, 1), (401, 30),
     ]
-    assert all("4096 bytes" in each["reason"] for each in listed[4:6])
-    assert "base64" in listed[4]["reason"] and "another secret" in listed[-1]["reason"]
+    assert all("4096 bytes" in each["reason"] for each in listed[5:7])
+    assert "base64" in listed[5]["reason"] and "another secret" in listed[-1]["reason"]
     assert "x-github-delivery" in listed[-1]["headers"]
     done = run_program("topic", "refusals", "in", f"--url={node.url}")
     assert "another secret" in done.stdout and "x-github-delivery" in done.stdout, done
