@@ -217,3 +217,11 @@ bool endpoint_any_ipv4(const struct sockaddr *address, struct sockaddr_storage *
         (struct sockaddr_in){.sin_family = AF_INET, .sin_port = six->sin6_port};
     return true;
 }
+
+bool endpoint_same_origin(struct slice a, struct slice b)
+{
+    struct endpoint one, other;
+    return slice_equal(a, b) || (endpoint_of_url(a, &one) && endpoint_of_url(b, &other) &&
+                                 endpoint_same_host(&one, &other) && one.port == other.port &&
+                                 endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
+}

@@ -51,6 +51,8 @@ uint16_t endpoint_take_scheme(struct slice *url);
 size_t endpoint_authority_length(struct slice rest);
 /* Reads host and port of an http or https URL. Ignores credentials and whatever follows. */
 bool endpoint_of_url(struct slice url, struct endpoint *ret);
+/* Compares scheme, host and port of two URLs. */
+bool endpoint_same_origin(struct slice a, struct slice b);
 /* Returns whether the host is localhost or a name below it, which resolvers must not send to a name
  * server (RFC 6761, section 6.3). */
 bool endpoint_is_localhost(const struct endpoint *endpoint);

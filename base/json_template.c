@@ -104,6 +104,18 @@ const char *json_template_check(struct slice text, size_t *ret_offset)
     return fault;
 }
 
+bool json_template_has(struct slice text,
+                       bool (*test)(const struct json_token *tokens, uint32_t depth))
+{
+    struct json_template form = {.text = text};
+    bool is_valid = text.length > 0 && template_read(&form) == NULL;
+    bool has = false;
+    for (size_t i = 0; is_valid && i < form.count; i++)
+        has |= test(form.places[i].tokens, form.places[i].depth);
+    template_close(&form);
+    return has;
+}
+
 /* ---- Finding values ---- */
 
 static int compare_names(struct slice a, struct slice b)

@@ -9,9 +9,14 @@
 #define POSTOFFICE_BASE_JSON_TEMPLATE_H
 
 #include "base/codec.h"
+#include "base/json_pointer.h"
 
 /* Returns NULL, or what is wrong at this offset in bytes. */
 const char *json_template_check(struct slice text, size_t *ret_offset);
+
+/* Returns whether the template is valid, and the test holds for the pointer of any placeholder. */
+bool json_template_has(struct slice text,
+                       bool (*test)(const struct json_token *tokens, uint32_t depth));
 
 /* Appends the filled template. Returns false, and appends nothing, if that would be more than
  * bytes_max or the template is not valid. The values are read once for each level of the pointers,

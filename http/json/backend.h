@@ -216,6 +216,7 @@ struct backend_publishers {
         const struct replay_page *replays; /* `all` has the publishers of those that run. */
     };
     struct slice test_body; /* Of the request of `test`. */
+    bool lost_confinement;  /* The change has ended CUSTOMER_CONFINED without naming of_customer. */
     bool replayed;          /* An earlier request with the same key has started the replay. */
 };
 

@@ -1,17 +1,32 @@
 #include "http/json/publisher_options.h"
 #include "http/routes/entity_tag.h"
+#include "http/routes/publisher_advice.h"
 #include "http/routes/resources.h"
 #include "http/rules/publisher_secrets.h"
 #include "http/server/identity.h"
 
+#include "base/clock.h"
 #include "base/slice_parse.h"
 #include "storage/model/feature_level.h"
+
+static void add_warning(struct request *request, const char *field, const char *text)
+{
+    struct problem problem = {0};
+    if (request->warnings != NULL)
+        problem.warnings = *request->warnings;
+    problem_advise(&problem, field, text);
+    (void)request_failed(request, &problem);
+}
 
 /* A secret is shown once, in the answer to the request that has set it. */
 static void send_one(struct request *request, const struct backend_result *result, int status,
                      bool clear)
 {
     char tag[ENTITY_TAG_SIZE];
+    if (result->publishers.lost_confinement)
+        add_warning(request, "of_customer",
+                    "no longer confines the publisher, because you have changed its host: "
+                    "set it to \"yes\" again if the new URL is a customer's");
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, clear);
@@ -31,15 +46,11 @@ static void on_created_with_name(struct request *request, const struct backend_r
     const struct backend *backend = request_backend(request);
     if (result->publishers.all[0].publisher.options.name.length == 0) {
         struct backend_status status = {0};
-        struct problem problem = {0};
         backend->status(backend->context, &status);
-        if (request->warnings != NULL)
-            problem.warnings = *request->warnings;
-        problem_advise(&problem, "name",
-                       status.level >= FEATURE_LEVEL_NAMES
-                           ? PROBLEM_TAKEN ", so the new publisher has none"
-                           : FEATURE_LEVEL_NEEDED("was ignored: it", 7, "0.6.0"));
-        (void)request_failed(request, &problem);
+        add_warning(request, "name",
+                    status.level >= FEATURE_LEVEL_NAMES
+                        ? PROBLEM_TAKEN ", so the new publisher has none"
+                        : FEATURE_LEVEL_NEEDED("was ignored: it", 7, "0.6.0"));
     }
     on_created(request, result);
 }
@@ -84,25 +95,17 @@ static void add_faults(struct request *request, const struct publisher_options *
 }
 
 /* `given` has the options to look at. Customers are not told of an inbox. */
-static void advise_for_inbox(struct request *request, struct slice name,
-                             const struct publisher_options *options, uint64_t given,
-                             struct problem *problem)
+static void advise(struct request *request, struct slice name,
+                   const struct publisher_options *options, uint64_t given, struct problem *problem)
 {
     const struct backend *backend = request_backend(request);
-    if (problem->status != 0 || !limited_sees_sources(request->caller.role))
+    if (problem->status != 0)
         return;
+    publisher_advise(options, clock_wall_ms(), problem);
     const struct topic *topic = backend->topic_find(backend->context, name);
-    if (topic == NULL || topic->options.inbox.kind == INBOX_NONE)
-        return;
-    if (options->type == PUBLISHER_HTTP && options->body_format != BODY_ORIGINAL &&
-        option_is_in(given, publisher_option_find("body_format")))
-        problem_advise(problem, "body_format",
-                       "is not \"original\", so webhooks from the topic's inbox arrive as JSON, "
-                       "without the sender's headers and signature");
-    if (options->ordering == ORDERING_KEY)
-        problem_advise(
-            problem, "ordering",
-            "does not order webhooks from the topic's inbox, which have no key; \"strict\" does");
+    if (topic != NULL && topic->options.inbox.kind != INBOX_NONE &&
+        limited_sees_sources(request->caller.role))
+        publisher_advise_for_inbox(options, given, problem);
 }
 
 static void on_not_created(struct request *request, const struct backend_result *result)
@@ -126,7 +129,7 @@ void publisher_create(struct request *request)
     identity_check_topic(request, create.topic, &problem);
     identity_check_type(request, create.options.type, &problem);
     add_faults(request, &create.options, &problem);
-    advise_for_inbox(request, create.topic, &create.options, UINT64_MAX, &problem);
+    advise(request, create.topic, &create.options, UINT64_MAX, &problem);
     if (request_failed(request, &problem))
         return;
     uint64_t ticket =
@@ -156,8 +159,8 @@ static bool read_change(struct request *request, struct backend_publisher_change
     ret_change->id = id;
     add_faults(request, &ret_change->options, &problem);
     const struct backend *backend = request_backend(request);
-    advise_for_inbox(request, backend->publisher_topic(backend->context, id), &ret_change->options,
-                     ret_change->given, &problem);
+    advise(request, backend->publisher_topic(backend->context, id), &ret_change->options,
+           ret_change->given, &problem);
     if (slice_is(request->method, "PATCH") && problem.status == 0 && ret_change->given != 0 &&
         definitions_have(request, id))
         definitions_warn_of_change(&problem);

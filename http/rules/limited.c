@@ -172,6 +172,20 @@ static bool keeps_host(struct slice old_url, struct slice new_url)
     return host.length > 0 && slice_equal_ignoring_case(host_of(old_url), host);
 }
 
+static bool sets_text(struct slice old, struct slice new)
+{
+    return new.length > 0 && !slice_equal(old, new);
+}
+
+/* Returns whether the change chooses the method, a header or the body. */
+static bool shapes_request(const struct publisher_options *old, const struct publisher_options *new)
+{
+    return old->method != new->method || !slice_equal(old->body_template, new->body_template) ||
+           !slice_equal(old->headers, new->headers) ||
+           sets_text(old->basic_auth, new->basic_auth) ||
+           sets_text(old->bearer_token, new->bearer_token);
+}
+
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,
                             struct publisher_options *new)
 {
@@ -182,7 +196,7 @@ void limited_mark_publisher(enum role limited, uint32_t level, const struct publ
     bool sets_server =
         has_server && (old == NULL || !slice_equal(old->oauth_token_url, new->oauth_token_url));
     if (limited == ROLE_SUBSCRIBE) {
-        if (sets_target || sets_server || old->method != new->method)
+        if (sets_target || sets_server || shapes_request(old, new))
             new->of_customer |= CUSTOMER_CONFINED;
         if (sets_target || sets_server || old->body_format != new->body_format)
             new->of_customer |= CUSTOMER_UNSIGNED;

@@ -62,15 +62,6 @@ const char secret_only_mask[] =
 
 /* ---- Changes ---- */
 
-/* Compares scheme, host and port. */
-static bool same_origin(struct slice a, struct slice b)
-{
-    struct endpoint one, other;
-    return slice_equal(a, b) || (endpoint_of_url(a, &one) && endpoint_of_url(b, &other) &&
-                                 endpoint_same_host(&one, &other) && one.port == other.port &&
-                                 endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
-}
-
 static bool is_kept(const struct publisher_options *options, uint64_t given,
                     const struct option_info *option)
 {
@@ -117,6 +108,7 @@ const char *publisher_secrets_moved(const struct publisher_options *options,
         masked.headers = given_headers;
     bool same_target = slice_equal(options->target, stored->target) &&
                        options->method == stored->method &&
+                       slice_equal(options->body_template, stored->body_template) &&
                        slice_equal(options->ca_certificate, stored->ca_certificate);
     bool same_server = slice_equal(options->oauth_token_url, stored->oauth_token_url);
     bool same_grant = same_server &&
@@ -139,13 +131,13 @@ const char *publisher_secrets_keep(struct publisher_options *options,
     if (*ret_text != NULL)
         return "target";
     const char *kept = kept_credential(options, given);
-    if (kept != NULL && !same_origin(options->target, stored->target)) {
+    if (kept != NULL && !endpoint_same_origin(options->target, stored->target)) {
         *ret_text = "must be given again, or removed with null, because the target gets another "
                     "scheme, host or port";
         return kept;
     }
     if (is_kept(options, given, publisher_option_find("oauth_client_secret")) &&
-        !same_origin(options->oauth_token_url, stored->oauth_token_url)) {
+        !endpoint_same_origin(options->oauth_token_url, stored->oauth_token_url)) {
         *ret_text =
             "must be given again, because oauth_token_url gets another scheme, host or port";
         return "oauth_client_secret";

@@ -52,6 +52,7 @@ struct service_edit {
     struct backend_topic_change topic;
     bool force;
     struct backend_publisher_change publisher;
+    bool lost_confinement;
     struct slice pause_reason;
     /* The target that a command in flight takes, and its topic; 0: none. */
     uint32_t claim_topic_id;
@@ -133,7 +134,8 @@ static void answer(struct service_edit *edit, uint64_t index, const struct comma
     else if (edit->kind == EDIT_TOPIC)
         service_topic_answer(edit->service, edit->ticket, edit->id, index);
     else
-        service_publisher_answer(edit->service, edit->ticket, (uint32_t)result->id, index);
+        service_publisher_answer(edit->service, edit->ticket, (uint32_t)result->id,
+                                 edit->lost_confinement, index);
 }
 
 static void on_applied(void *context, uint64_t ticket, int code, uint64_t index,
@@ -368,9 +370,9 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
     if (field == NULL && !limited_moves_credentials(edit->author.limited, options->type)) {
         field = publisher_secrets_moved(options, &publisher->options, edit->publisher.given,
                                         edit->publisher.options.headers);
-        detail =
-            "must be given again, or removed with null: this token "
-            "cannot use the stored value for another URL, method, ca_certificate or OAuth grant";
+        detail = "must be given again, or removed with null: this token "
+                 "cannot use the stored value for another URL, method, body_template, "
+                 "ca_certificate or OAuth grant";
     }
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);
@@ -418,6 +420,9 @@ static void start_change(struct service_edit *edit, const struct publisher *publ
     }
     settle_secret(&publisher->options, &update);
     claim(edit, publisher->topic_id, &update.options);
+    edit->lost_confinement =
+        (publisher->options.of_customer & ~update.options.of_customer & CUSTOMER_CONFINED) != 0 &&
+        !option_is_in(change->given, publisher_option_find("of_customer"));
     /* Delivery follows each command at once: it must not run between the two. */
     if (change->gives_active && !change->active)
         propose_active(edit);

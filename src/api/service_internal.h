@@ -224,7 +224,7 @@ void service_publisher_get(void *context, uint64_t ticket, enum backend_consiste
 struct slice service_pause_reason(const struct service *service);
 /* Answers with the publisher as of the log entry at this index. */
 void service_publisher_answer(struct service *service, uint64_t ticket, uint32_t id,
-                              uint64_t index);
+                              bool lost_confinement, uint64_t index);
 /* Returns the code for a request that needs a higher feature level. If the level is about to rise,
  * as in a new cluster, the request is repeated: ERR_UNAVAILABLE. */
 int service_level_code(const struct service *service);

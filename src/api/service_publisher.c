@@ -19,10 +19,12 @@ static int run_publisher(struct service_read *read, struct view *view, struct er
     return rc;
 }
 
-void service_publisher_answer(struct service *service, uint64_t ticket, uint32_t id, uint64_t index)
+void service_publisher_answer(struct service *service, uint64_t ticket, uint32_t id,
+                              bool lost_confinement, uint64_t index)
 {
     struct service_read *read = service_read_new(service, ticket, run_publisher);
     read->id = id;
+    read->result.publishers.lost_confinement = lost_confinement;
     service_read_behind(read, index);
 }
 

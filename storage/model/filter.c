@@ -338,6 +338,14 @@ bool filter_has_star(const struct filter *filter)
     return has_value(filter, ends_in_star);
 }
 
+bool filter_has_attribute(const struct filter *filter, bool (*test)(struct slice name))
+{
+    for (uint32_t i = 0; filter != NULL && i < filter->clause_count; i++)
+        if (!filter->clauses[i].on_payload && test(filter->clauses[i].name))
+            return true;
+    return false;
+}
+
 struct filter *filter_of_stored(struct slice text)
 {
     struct filter *filter = NULL;

@@ -55,6 +55,8 @@ bool filter_reads_payload(const struct filter *filter);
 bool filter_has_operator(const struct filter *filter);
 /* Returns whether one of its texts ends in *, which its author may take for a wildcard. */
 bool filter_has_star(const struct filter *filter);
+/* Returns whether the test holds for the name of any attribute that it compares. False for NULL. */
+bool filter_has_attribute(const struct filter *filter, bool (*test)(struct slice name));
 
 /* Result of filter_explain(), with the first clause that does not match. */
 struct filter_verdict {

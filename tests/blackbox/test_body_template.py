@@ -90,3 +90,41 @@ def test_a_bad_template_or_publisher_is_refused(orders):
         body = {"topic": "orders", "target": "http://127.0.0.1:9/api/topics/a", "active": False,
                 "body_template": TEMPLATE, **options}
         assert words in faults_of(orders.post("/api/publishers", body))["body_template"]
+
+
+def test_what_can_never_match_gets_a_warning(orders, receiver):
+    orders.topic("in", inbox="token")
+    orders.publisher(receiver.url, body_format="envelope")
+    orders.publish(1)
+    every_field = [f"{{{{/{name}}}}}" for name in json.loads(receiver.wait_requests(1)[0].body)]
+    upper_case = {"body_template": '"{{/attributes/X-Id}}"', "filter": {"attributes": {"X-Id": "1"}}}
+    for number, (topic, options, warned) in enumerate([
+        ("in", {"body_template": json.dumps([*every_field, "{{}}", "{{/payload/A/b}}"])}, []),
+        ("orders", {"body_template": '"{{/total}}"'}, ["/body_template"]),
+        ("orders", {"body_template": '"{{/id}} {{/payload.id}}"'}, ["/body_template"]),
+        ("orders", {"body_template": '"{{/topic/name}}"'}, ["/body_template"]),
+        ("orders", {"headers": {"x-id": "{{/id}}"}}, ["/headers"]),
+        ("orders", {"target": receiver.url + "/{{/id}}"}, ["/target"]),
+        ("orders", upper_case, []),
+        ("in", upper_case, ["/filter", "/body_template"]),
+    ]):
+        body = {"topic": topic, "target": f"{receiver.url}/{number}", "active": False, **options}
+        answer = orders.post("/api/publishers", body)
+        assert answer.status == 201, answer
+        assert [each["pointer"] for each in answer.json().get("warnings", [])] == warned
+
+
+@pytest.mark.release_only("the sanitizer keeps freed memory")
+def test_silent_endpoints_hold_a_bounded_memory_and_no_healthy_one(orders, receiver):
+    large = json.dumps(["{{/payload}}"] * 1000)
+    before = orders.anonymous_kib()
+    orders.topic("silent")
+    with socket.create_server(("127.0.0.1", 0), backlog=1000) as silent:
+        for number in range(100):
+            orders.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/{number}", "silent",
+                             body_template=large, seconds_timeout=600)
+        orders.publish_many(["x" * 1000] * 16, "silent")
+        healthy = orders.publisher(receiver.url, body_template=large)["id"]
+        orders.publish_many(["x" * 1000] * 70)  # It needs its own memory back.
+        orders.wait_backlog(healthy)
+        assert orders.anonymous_kib() - before < 128 * 1024

@@ -75,3 +75,30 @@ def test_a_customer_sets_it_but_not_for_stored_credentials(node, own, endpoint):
     vendors = node.publisher(url + "/vendor", bearer_token="secret")["id"]
     refused = patch(customer, vendors, ca_certificate=pem)
     assert refused.status >= 400 and b"bearer_token" in refused.body
+
+
+def test_it_covers_a_token_url_only_of_the_same_origin(trusting, own, name, request):
+    def serve(connection, _number):
+        with connection.makefile("rb") as stream:
+            while read_request(stream) is not None:
+                connection.sendall(b'HTTP/1.1 200 OK\r\ncontent-length: 20\r\n\r\n{"access_token":"a"}')
+
+    wait_level(trusting)
+    trusting.topic(name)
+    same, other = (RawReceiver(serve, tls=own.server("localhost")) for _ in range(2))
+    request.addfinalizer(same.close)
+    request.addfinalizer(other.close)
+    oauth = {"oauth_token_url": same.url + "/token", "oauth_client_id": "a", "oauth_client_secret": "b"}
+    made = trusting.publisher(same.url, name, ca_certificate=own.file.read_text(), **oauth)["id"]
+    assert failure(trusting, made) is None
+    assert patch(trusting, made, target=other.url, **oauth).status == 200
+    assert failure(trusting, made) == "tls"
+
+
+def test_it_gets_a_warning_if_all_its_certificates_have_expired(trusting, own, name):
+    wait_level(trusting)
+    trusting.topic(name)
+    made = trusting.publisher("https://127.0.0.1:9/", name)["id"]
+    old, new = own.issue("old", expired=True)[0].read_text(), own.file.read_text()
+    for pem in (old, old + new, new + old):
+        assert (b"has expired" in patch(trusting, made, ca_certificate=pem).body) == (pem == old)

@@ -116,3 +116,14 @@ def test_without_credentials_nothing_is_sent_and_no_attempt_is_used(node, receiv
     assert "--pubsub-credentials" in json.dumps(error)
     assert "no token" in node.publisher_state(1)["diagnosis"]["text"]
     assert not receiver.requests and node.publisher_state(1)["dead"] == 0
+
+
+def test_a_long_refusal_of_the_metadata_server_is_shown(new_node, new_receiver, receiver):
+    words = b"Your Kubernetes service account is not annotated" + b", and so on" * 20 + b"\nAdd a=b\n"
+    server = new_receiver(lambda _: Reply(404, body=words))
+    node = new_node("--pubsub-credentials=metadata",
+                    prefix=["env", f"GCE_METADATA_HOST=127.0.0.1:{server.port}"])
+    wait_level(node)
+    node.topic()
+    node.publisher(receiver.url, google_audience=AUDIENCE)
+    assert b"404 " + words[:50] in node.post("/api/publishers/1/test", {}).body

@@ -80,6 +80,29 @@ def test_only_the_vendor_chooses_it(node):
     assert values(node) == ["yes", "no", "confined", "yes", "unsigned"]
 
 
+def test_the_response_warns_when_a_new_host_lifts_the_confinement(node):
+    def warned(publisher, **change):
+        answer = patch(node, publisher, **change)
+        assert answer.status == 200
+        return [each["pointer"] for each in answer.json().get("warnings", [])]
+
+    wait_level(node)
+    change_as_customer(node)
+    assert warned(1, target="http://127.0.0.2:9/a") == []
+    assert warned(3, target="http://127.0.0.2:9/b", of_customer="no") == []
+    assert warned(4, target="http://127.0.0.1:9/c") == []
+    assert warned(4, target="http://127.0.0.2:9/c") == ["/of_customer"]
+
+
+def test_a_customers_template_confines_and_gets_no_stored_credential(node):
+    wait_level(node)
+    customer = change_as_customer(node)
+    assert patch(node, 1, bearer_token="vendors").status == 200
+    assert patch(customer, 1, body_template="1").status == 400
+    assert patch(customer, 1, body_template="1", bearer_token=None).status == 200
+    assert values(node)[0] == "confined"
+
+
 def test_equal_names_of_customers_outlast_export_and_apply(node, tmp_path):
     wait_level(node)
     node.token = new_token(node, "admin", "admin")

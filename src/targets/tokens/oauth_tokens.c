@@ -1,6 +1,7 @@
 #include "oauth_tokens.h"
 
 #include "base/clock.h"
+#include "base/endpoint.h"
 #include "base/logger.h"
 #include "base/table.h"
 #include "google_token.h"
@@ -230,6 +231,7 @@ static void begin_fetch(struct oauth_token *token, bool plain)
     token_call_open(&fetch->call, parts->calls, parts->rules, parts->resolver, on_answer);
     http_exchange_set_certificate(&fetch->call.call.exchange, options->client_certificate,
                                   options->client_key);
+    http_exchange_set_authorities(&fetch->call.call.exchange, options->ca_certificate);
     fetch->call.call.exchange.url_is_customers = (options->of_customer & CUSTOMER_CONFINED) != 0;
     token_call_begin(&fetch->call, HTTP_POST, options->oauth_token_url,
                      encoder_slice(&fetch->request.form), headers,
@@ -280,6 +282,15 @@ static void set_audience(struct oauth_token *token, struct slice audience)
 
 /* ---- The tokens of publishers ---- */
 
+/* The target's authorities also hold for a token server of the same origin. */
+static struct slice authorities_of(const struct publisher_options *options)
+{
+    return options->ca_certificate.length > 0 && options->oauth_token_url.length > 0 &&
+                   endpoint_same_origin(options->target, options->oauth_token_url)
+               ? options->ca_certificate
+               : slice_of(NULL, 0);
+}
+
 static bool same_credentials(const struct publisher_options *a, const struct publisher_options *b)
 {
     return slice_equal(a->oauth_token_url, b->oauth_token_url) &&
@@ -306,6 +317,7 @@ static void set_options(struct oauth_token *token, const struct publisher_option
         .oauth_auth_method = options->oauth_auth_method,
         .client_certificate = options->client_certificate,
         .client_key = options->client_key,
+        .ca_certificate = authorities_of(options),
         .google_audience = options->google_audience,
     };
     set_audience(token, options->google_audience);
@@ -354,7 +366,8 @@ static struct oauth_token *take(struct oauth_tokens *tokens, uint32_t publisher_
         TAILQ_INIT(&token->waiting);
         table_set(&tokens->by_publisher, publisher_id, token);
     }
-    if (!same_credentials(&token->options, options))
+    if (!same_credentials(&token->options, options) ||
+        !slice_equal(token->options.ca_certificate, authorities_of(options)))
         set_options(token, options);
     token->options.of_customer = options->of_customer;
     token->options.timeout_seconds = options->timeout_seconds;

@@ -145,10 +145,21 @@ static uint64_t expiry_of(struct slice token, struct arena *arena)
     return claim.span.length > 0 && json_value_u64(&claim, &seconds) ? seconds : 0;
 }
 
+/* GKE's metadata server explains a refusal in several long lines of text. */
+static struct slice shorten_plain_text(struct slice body)
+{
+    struct slice line = slice_of(body.data, 0);
+    while (line.length < body.length && line.length < WORDS_MAX && body.data[line.length] >= ' ')
+        line.length++;
+    return line.length > 0 && is_plain_line(line) ? line : body;
+}
+
 void token_answer_read_id(struct token_answer *answer, const struct attempt *attempt,
                           struct slice body, uint64_t now_ms, struct arena *arena)
 {
     enum { SECONDS_MIN = 60 }; /* This clock may be ahead. */
+    if (attempt->class != ATTEMPT_OK)
+        body = shorten_plain_text(body);
     token_answer_read(answer, attempt, body, "id_token", slice_of(NULL, 0), arena);
     if (attempt->class != ATTEMPT_OK)
         return;

@@ -1,0 +1,83 @@
+#include "http/routes/publisher_advice.h"
+
+#include "base/authorities.h"
+#include "base/json_template.h"
+#include "storage/model/filter.h"
+
+/* ---- Any topic ---- */
+
+static bool is_outside_envelope(const struct json_token *tokens, uint32_t depth)
+{
+    static const struct {
+        const char *name;
+        uint32_t depth_max;
+    } fields[] = {
+        {"id", 1},          {"public_id", 1},       {"topic", 1},        {"key", 1},
+        {"received_at", 1}, {"attributes", 2},      {"content_type", 1}, {"payload_encoding", 1},
+        {"link", 2},        {"payload", UINT32_MAX}};
+    for (size_t i = 0; depth > 0 && i < sizeof fields / sizeof *fields; i++)
+        if (slice_is(tokens[0].name, fields[i].name))
+            return depth > fields[i].depth_max;
+    return depth > 0;
+}
+
+static bool contains(struct slice text, const char *part)
+{
+    return text.length > 0 && memmem(text.data, text.length, part, strlen(part)) != NULL;
+}
+
+void publisher_advise(const struct publisher_options *options, uint64_t now_ms,
+                      struct problem *problem)
+{
+    static const char unfilled[] =
+        "has a placeholder, which is sent as it is: only body_template is filled";
+    uint64_t trusted_until_ms = authorities_expire_ms(options->ca_certificate);
+    if (json_template_has(options->body_template, is_outside_envelope))
+        problem_advise(problem, "body_template",
+                       "has a placeholder that is always empty, because the envelope has no such "
+                       "field: a field of the payload is written {{/payload/NAME}}");
+    if (contains(options->target, "%7B%7B/")) /* It is percent-encoded by now. */
+        problem_advise(problem, "target", unfilled);
+    if (contains(options->headers, "{{/"))
+        problem_advise(problem, "headers", unfilled);
+    if (trusted_until_ms != 0 && trusted_until_ms <= now_ms)
+        problem_advise(problem, "ca_certificate", "has expired, so every request will fail");
+}
+
+/* ---- A topic with an inbox ---- */
+
+static bool has_upper_case(struct slice name)
+{
+    for (size_t i = 0; i < name.length; i++)
+        if (name.data[i] >= 'A' && name.data[i] <= 'Z')
+            return true;
+    return false;
+}
+
+static bool is_upper_case_attribute(const struct json_token *tokens, uint32_t depth)
+{
+    return depth == 2 && slice_is(tokens[0].name, "attributes") && has_upper_case(tokens[1].name);
+}
+
+void publisher_advise_for_inbox(const struct publisher_options *options, uint64_t given,
+                                struct problem *problem)
+{
+    static const char upper_case[] = "names an attribute with upper-case letters, which no webhook "
+                                     "has: the topic's inbox keeps header names in lower case";
+    struct filter *filter = filter_of_stored(options->filter);
+    if (filter_has_attribute(filter, has_upper_case))
+        problem_advise(problem, "filter", upper_case);
+    filter_unref(filter);
+    if (json_template_has(options->body_template, is_upper_case_attribute))
+        problem_advise(problem, "body_template", upper_case);
+    if (options->type == PUBLISHER_HTTP && options->body_format != BODY_ORIGINAL &&
+        options->body_template.length == 0 &&
+        option_is_in(given, publisher_option_find("body_format")))
+        problem_advise(problem, "body_format",
+                       "is not \"original\", so webhooks from the topic's inbox arrive as JSON, "
+                       "without the sender's headers and signature");
+    if (options->ordering == ORDERING_KEY)
+        problem_advise(
+            problem, "ordering",
+            "does not order webhooks from the topic's inbox, which have no key; \"strict\" does");
+}
