@@ -230,7 +230,7 @@ def publisher(node):
 
 
 def test_the_guides_set_the_options_that_they_describe(node):
-    _, secret, _recipe = blocks("docs/receive.md")
+    _, secret, *_recipes = blocks("docs/receive.md")
     assert "whsec_" in node.run(secret)
     node.run("".join(blocks("docs/delivery.md")))
     options = publisher(node)

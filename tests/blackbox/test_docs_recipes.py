@@ -86,7 +86,7 @@ def test_a_chat_gets_the_text_of_a_notice(shell, received):
 
 
 def test_the_recipes_for_receivers_make_their_publishers(machine, shell, received):
-    *_, chat = blocks("docs/receive.md")
+    chat = blocks("docs/receive.md")[2]
     _, cloud_run, own, _ = blocks("docs/targets.md")
     shell(f"postoffice topic create orders; cp {CA} erp.pem")
     shell(replace(chat, CHAT_URL="http://127.0.0.1:8000/hooks/hidden"))
@@ -96,6 +96,20 @@ def test_the_recipes_for_receivers_make_their_publishers(machine, shell, receive
     machine.start(f"(printf 'HTTP/1.1 204 OK\\r\\n\\r\\n'; sleep 600) | openssl s_server {tls}")
     machine.run("until grep -q ':20FB 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done")
     assert "204" in shell(replace(own, ERP_URL="https://node1.example:8443/"))
+
+
+def test_the_recipes_for_chats_and_pagers_keep_users_text_in_its_place(shell, received):
+    recipes = "".join(blocks("docs/receive.md")[3:])
+    recipes = re.sub(r"https://|(?=SLACK_URL)", "http://127.0.0.1:8000/", recipes)
+    order = {"id": 7, "note": '<!channel> @everyone "'}
+    shell(f"postoffice topic create orders\n{recipes}")
+    for name in ("slack", "discord", "pager"):
+        shell(f"postoffice publisher test {name} '{json.dumps(order)}'")
+    slack, discord, pager = (json.loads(each.body) for each in received())
+    assert slack.pop("blocks")[0]["text"] == {"type": "plain_text", "text": f"Order 7: {order['note']}"}
+    assert order["note"] in discord["content"] and discord["allowed_mentions"] == {"parse": []}
+    assert pager["payload"].pop("custom_details") == {"order": order}
+    assert "channel" not in json.dumps([slack, pager])
 
 
 def test_the_commands_of_timer_cron_job_and_upgrade_reach_the_node(machine, token, shell):
