@@ -20,7 +20,7 @@ enum {
     SALES = 60,
     PAYLOAD_BYTES = 1000,
     QUOTA_BYTES = 14 * PAYLOAD_BYTES,
-    BACKLOG_MAX = 9, /* Of all links. Two topics that are full of backlog refuse each other. */
+    BACKLOG_MAX = 18, /* Of all links. Two topics that are full of backlog refuse each other. */
     LINES_MAX = 3,
     STEPS_MAX = 20000,
     TOPIC = 1,
@@ -202,7 +202,7 @@ static void sell(struct run *run, struct side *side)
 
 static void erase(struct run *run, struct side *side)
 {
-    uint64_t back = dice_below(&run->dice, BACKLOG_MAX), id = side->last_id - back;
+    uint64_t back = dice_below(&run->dice, BACKLOG_MAX / 2), id = side->last_id - back;
     const struct command_records records = {
         .topic_id = TOPIC, .kind = RECORDS_MESSAGES, .count = 1, .ids = &id};
     struct message message = {0};
@@ -256,7 +256,7 @@ static void step(struct run *run)
     struct dice *dice = &run->dice;
     struct side *side = &run->sides[dice_below(dice, run->side_count)];
     struct way *way = &run->ways[dice_below(dice, run->way_count)];
-    if (run->sale_count < SALES && backlog(run) < BACKLOG_MAX)
+    if (run->sale_count < SALES && backlog(run) * (run->side_count - 1) < BACKLOG_MAX)
         sell(run, side);
     if (dice_chance(dice, 100))
         erase(run, side);

@@ -409,13 +409,12 @@ static bool share_backlog(uint64_t seed, enum rule_off off)
 {
     struct run *run = run_new(seed);
     uint32_t job_ms = ONE_OF(run, 500, 1000, 3000);
+    uint32_t max = ONE_OF(run, 2, 10, FORWARD_MAX, FORWARD_MAX);
     run->off = off;
     run->worker_count = ONE_OF(run, 2, 3, WORKERS_MAX, WORKERS_MAX);
     for (uint32_t i = 0; i < run->worker_count; i++)
-        run->workers[i] = (struct worker){.fetcher = i + 1,
-                                          .max = ONE_OF(run, 2, 10, FORWARD_MAX, FORWARD_MAX),
-                                          .ticket = WORKERS_MAX + i,
-                                          .job_ms = job_ms};
+        run->workers[i] = (struct worker){
+            .fetcher = i + 1, .max = max, .ticket = WORKERS_MAX + i, .job_ms = job_ms};
     deliver_all(run, MESSAGES);
     uint64_t percent = (run->world.now_ms - run->messages[1].published_ms) * 100 /
                        (MESSAGES * job_ms / run->worker_count);
