@@ -5,7 +5,7 @@
 #include <openssl/pem.h>
 #include <time.h>
 
-/* Walks to notAfter (RFC 5280, section 4.1). d2i_X509() would also decode the key, in 0.3 ms. */
+/* Walks to notAfter (RFC 5280, section 4.1). OpenSSL would also decode the key, in 0.3 ms. */
 static uint64_t not_after_ms(const uint8_t *at, const uint8_t *end)
 {
     /* Certificate, TBSCertificate, serialNumber, signature, issuer, Validity, notBefore. */

@@ -97,7 +97,8 @@ def test_what_can_never_match_gets_a_warning(orders, receiver):
     orders.publisher(receiver.url, body_format="envelope")
     orders.publish(1)
     every_field = [f"{{{{/{name}}}}}" for name in json.loads(receiver.wait_requests(1)[0].body)]
-    upper_case = {"body_template": '"{{/attributes/X-Id}}"', "filter": {"attributes": {"X-Id": "1"}}}
+    upper_case = {"body_template": '"{{/attributes/X-Id}}"',
+                  "filter": {"attributes": {"X-Id": "1"}}}
     for number, (topic, options, warned) in enumerate([
         ("in", {"body_template": json.dumps([*every_field, "{{}}", "{{/payload/A/b}}"])}, []),
         ("orders", {"body_template": '"{{/total}}"'}, ["/body_template"]),

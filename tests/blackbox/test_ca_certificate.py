@@ -81,14 +81,16 @@ def test_it_covers_a_token_url_only_of_the_same_origin(trusting, own, name, requ
     def serve(connection, _number):
         with connection.makefile("rb") as stream:
             while read_request(stream) is not None:
-                connection.sendall(b'HTTP/1.1 200 OK\r\ncontent-length: 20\r\n\r\n{"access_token":"a"}')
+                connection.sendall(b'HTTP/1.1 200 OK\r\ncontent-length: 20\r\n\r\n'
+                                   b'{"access_token":"a"}')
 
     wait_level(trusting)
     trusting.topic(name)
     same, other = (RawReceiver(serve, tls=own.server("localhost")) for _ in range(2))
     request.addfinalizer(same.close)
     request.addfinalizer(other.close)
-    oauth = {"oauth_token_url": same.url + "/token", "oauth_client_id": "a", "oauth_client_secret": "b"}
+    oauth = {"oauth_token_url": same.url + "/token", "oauth_client_id": "a",
+             "oauth_client_secret": "b"}
     made = trusting.publisher(same.url, name, ca_certificate=own.file.read_text(), **oauth)["id"]
     assert failure(trusting, made) is None
     assert patch(trusting, made, target=other.url, **oauth).status == 200

@@ -61,7 +61,8 @@ def test_no_other_page_has_several_nodes():
 
 
 def test_nginx_gives_up_on_a_node_before_github_does():
-    seconds = re.findall(r"_(?:connect|send|read)_timeout (\d+)s", blocks("docs/inbox.md", "nginx")[0])
+    (text,) = blocks("docs/inbox.md", "nginx")
+    seconds = re.findall(r"_(?:connect|send|read)_timeout (\d+)s", text)
     assert len(seconds) == 3 and max(map(int, seconds)) < GITHUB_WAITS_SECONDS
 
 

@@ -106,7 +106,8 @@ def test_the_recipes_for_chats_and_pagers_keep_users_text_in_its_place(shell, re
     for name in ("slack", "discord", "pager"):
         shell(f"postoffice publisher test {name} '{json.dumps(order)}'")
     slack, discord, pager = (json.loads(each.body) for each in received())
-    assert slack.pop("blocks")[0]["text"] == {"type": "plain_text", "text": f"Order 7: {order['note']}"}
+    (block,) = slack.pop("blocks")
+    assert block["text"] == {"type": "plain_text", "text": f"Order 7: {order['note']}"}
     assert order["note"] in discord["content"] and discord["allowed_mentions"] == {"parse": []}
     assert pager["payload"].pop("custom_details") == {"order": order}
     assert "channel" not in json.dumps([slack, pager])

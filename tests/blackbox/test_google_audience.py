@@ -119,7 +119,7 @@ def test_without_credentials_nothing_is_sent_and_no_attempt_is_used(node, receiv
 
 
 def test_a_long_refusal_of_the_metadata_server_is_shown(new_node, new_receiver, receiver):
-    words = b"Your Kubernetes service account is not annotated" + b", and so on" * 20 + b"\nAdd a=b\n"
+    words = b"Your Kubernetes service account is not annotated" + b", etc." * 30 + b"\nAdd a=b\n"
     server = new_receiver(lambda _: Reply(404, body=words))
     node = new_node("--pubsub-credentials=metadata",
                     prefix=["env", f"GCE_METADATA_HOST=127.0.0.1:{server.port}"])
