@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from cgroups import make_group, own_groups
 from node import PATIENCE, ROOT, wait_until
 
 # Systemd writes the kernel's variables when it may, and these are the machine's.
@@ -67,10 +68,8 @@ class DebianSystem:
         """`like`: another system, whose files it begins with."""
         self._folder = Path(tempfile.mkdtemp(prefix="postoffice-debian-"))
         self.tree = self._folder / "tree"
-        cgroups = Path("/sys/fs/cgroup")
-        if (cgroups / "systemd").is_dir():
-            cgroups = cgroups / "systemd"
-        self._group = cgroups / self._folder.name
+        # In every hierarchy, because systemd mounts the others itself and makes groups there.
+        self._groups = [own / self._folder.name for own in own_groups()]
         self._process = None
         try:
             if like is None:
@@ -86,10 +85,13 @@ class DebianSystem:
             raise
 
     def _boot(self):
-        self._group.mkdir()
+        enter = []
+        for group in self._groups:
+            make_group(group)
+            enter += ["sh", "-c", 'echo $$ >"$0" && exec "$@"', group / "cgroup.procs"]
         self._process = subprocess.Popen(
             [
-                "sh", "-c", 'echo $$ >"$0" && exec "$@"', self._group / "cgroup.procs",
+                *enter,
                 "unshare", "--fork", "--kill-child", *(f"--{each}" for each in NAMESPACES),
                 "sh", "-c", BOOT, self.tree, ADDRESS,
             ],
@@ -142,8 +144,9 @@ class DebianSystem:
         if self._process is not None:
             self._process.kill()  # And so all processes in it.
             self._process.wait(PATIENCE)
-        for folder, _, _ in os.walk(self._group, topdown=False):
-            wait_until(lambda group=folder: remove_group(group), "its processes ended")
+        for top in self._groups:
+            for folder, _, _ in os.walk(top, topdown=False):
+                wait_until(lambda group=folder: remove_group(group), "its processes ended")
         shutil.rmtree(self._folder)
 
 
