@@ -1,6 +1,7 @@
 """Fixtures: real nodes and real receivers, and a story when a test fails."""
 
 import random
+import socketserver
 
 import pytest
 
@@ -13,13 +14,14 @@ from load import stop_all_writers
 from name_server import NameServer, why_not
 from node import Node
 from puller import Forward
-from receiver import Receiver
+from receiver import Receiver, raise_unless_disconnected
 from sandbox import Sandbox
 
 
 def pytest_configure(config):
     config.pluginmanager.register(marks)
     config.pluginmanager.register(rerun)
+    socketserver.BaseServer.handle_error = raise_unless_disconnected
 
 
 def pytest_report_header():

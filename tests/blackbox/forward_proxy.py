@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from node import free_port
 from proxy import pour
+from receiver import raise_unless_disconnected
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -90,9 +91,7 @@ class _Server(socketserver.ThreadingMixIn, socketserver.TCPServer):
     daemon_threads = True
     block_on_close = False
     request_queue_size = 256
-
-    def handle_error(self, request, client_address):
-        pass  # A sender that was killed is no news.
+    handle_error = raise_unless_disconnected
 
 
 class ForwardProxy:

@@ -45,6 +45,7 @@ class NameServer:
         self.host = host or f"127.53.{PLACE}.{next(_hosts)}"
         self._socket.bind((self.host, 53))
         self._closing = False
+        self._timers = []
         self._thread = threading.Thread(target=self._serve, daemon=True)
         self._thread.start()
         self.file = Path(tempfile.mkstemp(prefix="postoffice-resolv-")[1])
@@ -57,6 +58,9 @@ class NameServer:
         wake.sendto(b"", (self.host, 53))  # A close alone wakes no reader.
         wake.close()
         self._thread.join()
+        for timer in self._timers:
+            timer.cancel()
+            timer.join()
         self._socket.close()
         self.file.unlink()
 
@@ -80,7 +84,8 @@ class NameServer:
             if (seconds := self.late.pop(kind, None)) is None:
                 self._socket.sendto(answer, sender)
             else:
-                threading.Timer(seconds, self._socket.sendto, (answer, sender)).start()
+                self._timers.append(threading.Timer(seconds, self._socket.sendto, (answer, sender)))
+                self._timers[-1].start()
 
     def _answer(self, question):
         labels, at = [], 12

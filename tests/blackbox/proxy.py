@@ -15,11 +15,11 @@ def pour(source, sink):
 
 
 def _serve(client, node, path):
-    with client, socket.create_connection((node.host, node.port)) as server:
+    address = (node.host, node.port)
+    with contextlib.suppress(OSError), client, socket.create_connection(address) as server:
         first = client.recv(65536)
         if path in first.split(b"\r\n")[0]:
-            with contextlib.suppress(ConnectionResetError):
-                client.recv(1)  # Until it gives up.
+            client.recv(1)  # Until it gives up.
             return
         server.sendall(first)
         back = threading.Thread(target=pour, args=(server, client), daemon=True)
@@ -61,7 +61,8 @@ def losing_answers(node, status=None, *, reads=True, dies=False):
             return first
 
     def serve(client):
-        with client, socket.create_connection((node.host, node.port)) as server:
+        address = (node.host, node.port)
+        with contextlib.suppress(OSError), client, socket.create_connection(address) as server:
             if not (first := next_to_lose(client)):
                 return
             seen.append(first)
@@ -70,10 +71,9 @@ def losing_answers(node, status=None, *, reads=True, dies=False):
             server.sendall(first)
             threading.Thread(target=pour, args=(client, server), daemon=True).start()
             server.recv(1)
-            with contextlib.suppress(OSError):
-                if status is not None:
-                    client.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % status)
-                client.shutdown(socket.SHUT_RDWR)
+            if status is not None:
+                client.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % status)
+            client.shutdown(socket.SHUT_RDWR)
 
     def accept():
         with contextlib.suppress(OSError):

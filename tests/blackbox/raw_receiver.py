@@ -10,9 +10,9 @@ def read_request(stream):
     """One request: its head as one lower-case text, and its body. None: the
     connection was closed."""
     lines = []
-    while (line := stream.readline().strip()) != b"":
-        lines.append(line.decode().lower())
-    if not lines:
+    while (line := stream.readline()).strip():
+        lines.append(line.strip().decode().lower())
+    if not lines or not line:
         return None
     length = next(
         int(line.split(":")[1]) for line in lines if line.startswith("content-length:")

@@ -6,8 +6,10 @@ are refused) and come up again on the same port.
 """
 
 import collections
+import http.client
 import socket
 import socketserver
+import sys
 import threading
 import time
 from dataclasses import dataclass, field
@@ -73,14 +75,20 @@ def fail_first(count, status=500):
     return lambda request: Reply(status if request.attempt <= count else 200)
 
 
+def raise_unless_disconnected(_server, _request, _address):
+    """Replaces handle_error() of socketserver, which hides a handler's failure from the test."""
+    error = sys.exc_info()[1]
+    # A peer that was killed is no news.
+    if not isinstance(error, (OSError, http.client.HTTPException)):
+        raise error
+
+
 class _Server(socketserver.ThreadingMixIn, socketserver.TCPServer):
     allow_reuse_address = True
     daemon_threads = True
     block_on_close = False
     request_queue_size = 256
-
-    def handle_error(self, request, client_address):
-        pass  # A sender that was killed is no news.
+    handle_error = raise_unless_disconnected
 
 
 class Receiver:
@@ -223,7 +231,8 @@ class _Handler(BaseHTTPRequestHandler):
         super().finish()
 
     def do_POST(self):
-        body = self.rfile.read(int(self.headers.get("content-length", 0)))
+        length = int(self.headers.get("content-length", 0))
+        body = self.rfile.read(length)
         request = Request(
             time.monotonic(),
             self.command,
@@ -245,6 +254,10 @@ class _Handler(BaseHTTPRequestHandler):
                 self.owner.accept(request)
             if reply.after_seconds:
                 released.wait(reply.after_seconds)
+        except ValueError as error:
+            if len(body) < length:
+                raise ConnectionError("the sender has left within the body") from error
+            raise
         finally:
             self.owner.end()
         self.answer(reply)

@@ -111,8 +111,8 @@ def replay(state):
     ],
 )
 def test_discard_follows_a_node_that_restarts(last, code, words):
-    answers = [(202, replay("running")), None, (503, "{}"), last]
-    with stranger(lambda _, number: answers[number - 1]) as (url, _):
+    answers = iter([(202, replay("running")), None, (503, "{}"), last])
+    with stranger(lambda *_: next(answers, None)) as (url, _):
         done = run_program("publisher", "discard", 1, "--force", url)
     assert done.returncode == code and words in done.stdout + done.stderr, done
 

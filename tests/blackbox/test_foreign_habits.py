@@ -1,6 +1,7 @@
 """What other people's servers and settings do in their own way is understood."""
 
 import base64
+import contextlib
 import json
 import socket
 import ssl
@@ -53,7 +54,7 @@ def refuse_sessions(listener, tls, refused):
             connection, _ = listener.accept()
         except OSError:
             return
-        with connection:
+        with contextlib.suppress(ConnectionError, ssl.SSLEOFError), connection:
             length = int.from_bytes(connection.recv(5, socket.MSG_PEEK)[3:], "big")
             first_length = first_length or length
             if length > first_length:

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.release_only("it tests scripts")
 
 SAMPLE = "tests/blackbox/test_sample.py"
 HEAD = """
-import signal, subprocess, time, urllib.request
+import signal, socket, subprocess, threading, time, urllib.request
 from pathlib import Path
 
 def first(name):
@@ -69,7 +69,7 @@ class Project:
         shutil.copytree(ROOT / "scripts/test-tools", root / "scripts/test-tools")
         left_out = shutil.ignore_patterns("test_*", "released", "clients")
         shutil.copytree(ROOT / "tests/blackbox", root / "tests/blackbox", ignore=left_out)
-        for name in ("scripts/test", "tests/skips.txt", "CMakePresets.json"):
+        for name in ("scripts/test", "tests/skips.txt", "CMakePresets.json", "pytest.ini"):
             shutil.copy(ROOT / name, root / name)
         (root / "scripts/setup").symlink_to(shutil.which("true"))
         (root / "build-release").mkdir()
@@ -160,6 +160,27 @@ def test_real_faults_are_never_rerun(project):
         assert re.search(rf"::test_{name} \(no rerun: .*({reason})", output), name
     (project.root / "runs").unlink()
     assert project.test(f"{SAMPLE}::test_lost")[0] == 1 and project.ran() == ["lost"]
+
+
+def test_an_exception_in_a_thread_fails_the_test_also_without_the_script(project):
+    in_receiver = (
+        "receiver.behaviour = lambda _: %s\nbefore = set(threading.enumerate())\n"
+        "client = socket.create_connection((receiver.host, receiver.port))\n"
+        "client.sendall(b'GET / HTTP/1.0\\n\\n')\nclient.recv(1)\n"
+        "[each.join() for each in set(threading.enumerate()) - before]"
+    )
+    project.failing_once(
+        thread="thread = threading.Thread(target=lambda: 1 / 0)\nthread.start()\nthread.join()",
+        receiver=in_receiver % "1 / 0",
+        broken_connection=in_receiver % "socket.socket().recv(1)",
+    )
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "test_sample.py"], cwd=project.root / "tests/blackbox",
+        env={**os.environ, "POSTOFFICE_BINARY": str(BINARY.resolve())},
+        capture_output=True, text=True, timeout=3 * PATIENCE, check=False,
+    )  # fmt: skip
+    assert re.findall(r"(?m)^FAILED \S*::test_(\w+)", done.stdout) == ["thread", "receiver"], done
+    assert "ZeroDivisionError" in done.stdout and " 1 passed" in done.stdout
 
 
 @pytest.mark.parametrize(

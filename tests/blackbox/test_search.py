@@ -255,7 +255,7 @@ def test_any_node_finds_what_was_acknowledged(request, receiver):
         leader.start()
         for node in cluster.nodes:
             expect_found(node, messages, ["attr.kind=a"], [known["attr.kind=a"]])
-            newest = node.publish("x", attributes={"kind": "new"})["id"]
+            newest = node.publish({"lines": [0, 1]}, attributes={"kind": "new"})["id"]
             for other in cluster.nodes:
                 assert walk(other, "attr.kind=new")[0][0] == newest
     finally:
