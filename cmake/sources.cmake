@@ -9,7 +9,7 @@ if(failed)
     message(FATAL_ERROR "cannot get the sources of h2o and libraft: see the lines above.")
 endif()
 
-# Their warnings are not ours to mend.
+# Their warnings are not ours to mend, but the sanitizers check them like our own code.
 function(add_foreign_library name folder)
     list(TRANSFORM ARGN PREPEND ${unpacked}/${folder}/)
     add_library(${name} STATIC ${ARGN})
@@ -17,6 +17,10 @@ function(add_foreign_library name folder)
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE _FILE_OFFSET_BITS=64)
     target_compile_options(${name} PRIVATE -w -fno-strict-aliasing -fstack-protector-strong
         -fstack-clash-protection $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=2>)
+    if(POSTOFFICE_SANITIZE)
+        target_compile_options(${name} PRIVATE -fsanitize=${POSTOFFICE_SANITIZE}
+            -fno-omit-frame-pointer -fno-sanitize-recover=all)
+    endif()
 endfunction()
 
 # The step core, without its own I/O.
@@ -37,13 +41,12 @@ foreach(folder cloexec golombset klib libgkc libyrmcds picohttpparser yoml)
 endforeach()
 target_compile_definitions(h2o PUBLIC H2O_USE_LIBUV=0)
 target_link_libraries(h2o PUBLIC PkgConfig::OPENSSL Threads::Threads m)
-# It reads what strangers send, so it is checked and fuzzed like our own code. It adds 0 to NULL,
-# and passes NULL with a length of 0.
+# It adds 0 to NULL, and passes NULL with a length of 0.
 if(POSTOFFICE_SANITIZE)
-    target_compile_options(h2o PRIVATE -fsanitize=${POSTOFFICE_SANITIZE} -fno-omit-frame-pointer
-        -fno-sanitize-recover=all -fno-sanitize=pointer-overflow,nonnull-attribute)
+    target_compile_options(h2o PRIVATE -fno-sanitize=pointer-overflow,nonnull-attribute)
     target_compile_definitions(h2o PRIVATE H2O_NO_RECYCLE)
 endif()
+# It reads what strangers send, so it is fuzzed too.
 if(POSTOFFICE_FUZZ)
     target_compile_options(h2o PRIVATE -fsanitize=fuzzer-no-link)
 endif()
