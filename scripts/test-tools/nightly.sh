@@ -1,11 +1,23 @@
 #!/bin/bash
 # The suites of `scripts/test --nightly`.
 
+new_seeds_of_the_law_of_pull() {
+    build release delivery_test_pull_law &&
+        POSTOFFICE_SEEDS=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 999)) \
+            build-release/tests/delivery_test_pull_law
+}
+
 suite_simulation() {
+    local script
     step "build release" build release sim storage_test_twists || return
     # Not every seed finds each broken rule.
     (unset POSTOFFICE_SEED && tests "rules off, the rare ones" unit_tests release 2 -L simulation -L heavy)
     step "new seeds on release" simulate release --seeds 1000 --from "$POSTOFFICE_SEED"
+    for script in link link_copies pull; do
+        step "new seeds of the script $script" \
+            simulate release --script "$script" --seeds 200 --from "$POSTOFFICE_SEED"
+    done
+    step "new seeds of the law of pull" new_seeds_of_the_law_of_pull
 }
 
 suite_blackbox() {

@@ -10,11 +10,12 @@ from_conda() { # $1: a name for it, then the packages
 # Without ctest, whose time limit is for the default number of seeds.
 many_seeds_of_the_laws() {
     build release delivery_test_laws &&
-        POSTOFFICE_SEEDS=1-10000 build-release/tests/delivery_test_laws
+        POSTOFFICE_SEEDS=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 9999)) \
+            build-release/tests/delivery_test_laws
 }
 
 suite_laws() {
-    step "the laws of delivery with 10,000 seeds" many_seeds_of_the_laws
+    step "the laws of delivery with 10,000 new seeds" many_seeds_of_the_laws
 }
 
 suite_fuzz() {

@@ -4,6 +4,7 @@
  * trouble. After some of them it is well again; others follow each other directly.
  *
  * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds, and POSTOFFICE_TRACE=1 prints each answer. */
+#include "seeds.h"
 #include "trial.h"
 
 #include "storage/model/attempt.h"
@@ -501,11 +502,9 @@ static bool may_break(uint64_t seed, enum law law)
 
 static void check_seeds(uint32_t (*run)(uint64_t seed, enum trial_mutant mutant))
 {
-    char *seeds = getenv("POSTOFFICE_SEEDS");
-    uint64_t first = seeds != NULL ? strtoull(seeds, &seeds, 10) : 1;
-    uint64_t last = seeds == NULL ? SEEDS : *seeds == '-' ? strtoull(seeds + 1, NULL, 10) : first;
+    struct seeds seeds = seeds_chosen(SEEDS);
     uint32_t red = 0;
-    for (uint64_t seed = first; seed <= last; seed++)
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++)
         red += run(seed, TRIAL_ALL_RULES) != 0;
     assert_int_equal(red, 0);
 }

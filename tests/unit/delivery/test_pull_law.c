@@ -4,7 +4,8 @@
  * A worker whose service answers 502 to 504 is avoided, and healthy workers share a backlog.
  *
  * The real scheduler, store and queue serve workers that are generated from a seed.
- * POSTOFFICE_PULL_SEEDS says how many. */
+ * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds. */
+#include "seeds.h"
 #include "src/delivery/pull_queue.h"
 #include "storage/model/options.h"
 #include "world.h"
@@ -380,18 +381,12 @@ static bool law_holds(uint64_t seed, enum rule_off off)
     return late == 0;
 }
 
-static uint64_t count_seeds(void)
-{
-    const char *given = getenv("POSTOFFICE_PULL_SEEDS");
-    return given != NULL ? strtoull(given, NULL, 10) : DEFAULT_SEEDS;
-}
-
 static void test_messages_move_while_one_healthy_worker_polls(void **state)
 {
-    uint64_t seeds = count_seeds();
+    struct seeds seeds = seeds_chosen(DEFAULT_SEEDS);
     uint32_t red = !law_holds(2327, ALL_RULES); /* Three services hang, and meet one message. */
     (void)state;
-    for (uint64_t seed = 1; seed <= seeds; seed++)
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++)
         red += !law_holds(seed, ALL_RULES);
     assert_int_equal(red, 0);
 }
@@ -452,7 +447,8 @@ static bool avoid_gateway(uint64_t seed, enum rule_off off)
 
 static void check_law(bool (*holds)(uint64_t seed, enum rule_off off), enum rule_off needed)
 {
-    for (uint64_t seed = 1; seed <= count_seeds() / 4; seed++)
+    struct seeds seeds = seeds_chosen(DEFAULT_SEEDS / 4);
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++)
         assert_true(holds(seed, ALL_RULES));
     for (uint64_t seed = 1; holds(seed, needed); seed++)
         assert_true(seed < DEFAULT_SEEDS);
