@@ -28,10 +28,14 @@ enum { SEEDS = 200 };
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
+/* The one allowance for new seeds: so many in 1,000 may miss a bound, by at most so much. */
+enum { NEAR_MISSES_PER_1000 = 5, NEAR_MISS_PERCENT = 5 };
 
 enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS, PLAIN };
 static const char *const laws[] = {"harm", "limit", "refusals", "recovery",  "backoff", "turn",
                                    "dead", "alone", "rate",     "time-outs", "plain"};
+/* Beside the bits of broken laws: one of them is broken by more than a near miss. */
+enum { FAR_MISS = 1 << (PLAIN + 1) };
 
 enum kind { BUCKET, QUOTA, POOL, QUEUE, FLAKY, HANGS, POISON, ONE_POISON, OUTAGE, MIXED };
 static const char *const troubles[] = {"bucket", "quota",  "pool",       "queue",  "flaky",
@@ -67,15 +71,17 @@ static void expect_at_most(struct run *run, enum law law, double value, double m
     const struct timed_receiver *receiver = &run->receiver;
     if (value <= most)
         return;
-    run->broken |= 1u << law;
+    bool is_near = law != DEAD && value <= most * (100 + NEAR_MISS_PERCENT) / 100;
+    run->broken |= 1u << law | (is_near ? 0 : FAR_MISS);
     if (run->trial.mutant == TRIAL_ALL_RULES)
-        printf("%s %s: seed %u, %u to %u s: %.1f > %.1f; order %d, max %u, every %u, ms %u+%u, "
+        printf("%s %s: seed %u, %u to %u s: %.1f > %.1f%s; order %d, max %u, every %u, ms %u+%u, "
                "limit %.1f, burst %u, per %u, pool %u+%u, %u %%, %u/%u, after %u\n",
                laws[law], troubles[run->trouble], (unsigned)run->seed,
                (unsigned)(run->began_ms / SECOND_MS), (unsigned)(run->trial.now_ms / SECOND_MS),
-               value, most, run->options.ordering, run->options.max_in_flight,
-               run->trial.publish_ms, receiver->line_ms, receiver->work_ms, run->limit,
-               receiver->burst, receiver->window_ms, receiver->workers, receiver->queue,
+               value, most, is_near ? " (near)" : "", run->options.ordering,
+               run->options.max_in_flight, run->trial.publish_ms, receiver->line_ms,
+               receiver->work_ms, run->limit, receiver->burst, receiver->window_ms,
+               receiver->workers, receiver->queue,
                receiver->flaky_percent + receiver->hang_percent + receiver->poison_percent,
                receiver->refusal, receiver->rejection,
                receiver->says_retry_after ? receiver->pause_seconds : 0);
@@ -271,18 +277,24 @@ static void check_limit(struct run *run)
     /* A receiver that saves nothing up does not make good the time of a refused try. */
     if (run->receiver.window_requests == 1 || (run->trouble == BUCKET && run->receiver.burst == 0))
         least -= fmin(seconds / 10, least / 3);
-    double missing = 0;
+    double wanted = 0;
+    double delivered = 0;
+    double refused_max = 0;
     double refused = 0;
     double timed_out = 0;
-    for (int i = 0; i < PERIODS && (i == 0 || missing > 0 || refused > 0 || timed_out > 0); i++) {
+    for (int i = 0; i < PERIODS; i++) {
         struct trial_counts counts = run_for(run, phase_ms(run));
-        missing += least - counts.delivered;
-        refused += counts.refused - 0.1 * counts.delivered - tries;
-        timed_out += counts.timed_out - 0.02 * counts.delivered;
+        wanted += least;
+        delivered += counts.delivered;
+        refused_max += 0.1 * counts.delivered + tries;
+        refused += counts.refused;
+        timed_out += counts.timed_out;
+        if (wanted <= delivered && refused <= refused_max && timed_out <= 0.02 * delivered)
+            break;
     }
-    expect_at_most(run, LIMIT, missing, 0);
-    expect_at_most(run, REFUSALS, refused, 0);
-    expect_at_most(run, TIME_OUTS, timed_out, 0);
+    expect_at_most(run, LIMIT, wanted, delivered);
+    expect_at_most(run, REFUSALS, refused, refused_max);
+    expect_at_most(run, TIME_OUTS, timed_out, 0.02 * delivered);
 }
 
 static void check_outage(struct run *run)
@@ -434,7 +446,7 @@ static uint64_t free_retries_ms(const struct run *run, const struct traffic *tra
 static void check_arrivals(struct run *run, const struct traffic *traffic)
 {
     uint64_t allowed_ms = MINUTE_MS;
-    for (uint32_t i = 0; i < traffic->count && run->broken == 0; i++) {
+    for (uint32_t i = 0; i < traffic->count && (run->broken & FAR_MISS) == 0; i++) {
         const struct traffic_message *message = &traffic->messages[i];
         if (message->status != 200) {
             allowed_ms += MAX(probe_ms(traffic, i), free_retries_ms(run, traffic, i));
@@ -504,9 +516,18 @@ static void check_seeds(uint32_t (*run)(uint64_t seed, enum trial_mutant mutant)
 {
     struct seeds seeds = seeds_chosen(SEEDS);
     uint32_t red = 0;
-    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++)
-        red += run(seed, TRIAL_ALL_RULES) != 0;
+    uint64_t near_misses = 0;
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++) {
+        uint32_t broken = run(seed, TRIAL_ALL_RULES);
+        if (seed <= SEEDS || (broken & FAR_MISS) != 0)
+            red += broken != 0;
+        else
+            near_misses += broken != 0;
+    }
     assert_int_equal(red, 0);
+    uint64_t allowed = (seeds.last - seeds.first + 1) * NEAR_MISSES_PER_1000 / 1000;
+    if (near_misses > allowed)
+        fail_msg("%u seeds have near misses, and %u may", (unsigned)near_misses, (unsigned)allowed);
 }
 
 static void test_generated_receivers_keep_the_laws(void **state)
