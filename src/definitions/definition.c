@@ -240,20 +240,30 @@ char *definition_key_publisher(const json_t *shown)
     return publisher_key(text_of(shown, "topic"), text_of(shown, "type"), text_of(shown, "target"));
 }
 
+uint32_t definition_id(const json_t *shown)
+{
+    return (uint32_t)json_integer_value(json_object_get(shown, "id"));
+}
+
 bool definition_is_named_in_topic(const json_t *shown)
 {
     const char *whose = text_of(shown, "of_customer");
     return strcmp(whose, "yes") == 0 || strcmp(whose, "unsigned") == 0;
 }
 
-char *definition_key_name(const json_t *shown)
+static char *name_key(const json_t *shown, bool in_topic)
 {
     char *key;
     if (text_of(shown, "name")[0] == '\0' ||
-        asprintf(&key, "%s/%s", definition_is_named_in_topic(shown) ? text_of(shown, "topic") : "",
-                 text_of(shown, "name")) < 0)
+        asprintf(&key, "%s/%s", in_topic ? text_of(shown, "topic") : "", text_of(shown, "name")) <
+            0)
         return NULL;
     return key;
+}
+
+char *definition_key_name(const json_t *shown)
+{
+    return name_key(shown, definition_is_named_in_topic(shown));
 }
 
 static json_t *read_back(struct encoder *text)
@@ -348,6 +358,8 @@ static int check_publisher(const char *text, const char *where, struct definitio
         ret->state = state_of_publisher(&create);
         ret->key = definition_key_publisher(ret->state);
         ret->name_key = definition_key_name(ret->state);
+        if (json_object_get(ret->body, "of_customer") == NULL)
+            ret->topic_name_key = name_key(ret->state, true);
         bool given = !is_blank(json_object_get(ret->body, "basic_auth")) &&
                      json_object_get(ret->body, "basic_auth") != NULL;
         if (create.options.basic_auth.length > 0 && !given)
@@ -393,6 +405,7 @@ void definition_close(struct definition *definition)
     free(definition->key);
     free(definition->earlier_key);
     free(definition->name_key);
+    free(definition->topic_name_key);
     json_decref(definition->files);
     free(definition->refusal);
     free(definition->missing);

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/memory.h"
+#include "base/slice_parse.h"
 #include "base/text_file.h"
 
 #include <stdio.h>
@@ -10,11 +11,19 @@
 
 enum { FILE_BYTES_MAX = 64 * 1024 * 1024 };
 
+static bool looks_like_yaml(struct slice text)
+{
+    return slice_take_prefix(&text, "---") || slice_take_prefix(&text, "#") ||
+           slice_take_prefix(&text, "topics:") || slice_take_prefix(&text, "publishers:");
+}
+
 static int parse(struct slice text, json_t **ret, struct error *error)
 {
     if (text.length == 0)
         return error_set(error, ERR_INVALID, "it is empty");
     *ret = json_tree_read(text, true, error);
+    if (*ret == NULL && looks_like_yaml(text))
+        return error_wrap(error, ERR_INVALID, "the file must be JSON, not YAML");
     return *ret == NULL ? ERR_INVALID : 0;
 }
 

@@ -28,6 +28,8 @@ struct definition {
     json_t *files;
     char *refusal;  /* Why every node would refuse it, or NULL. */
     char *name_key; /* Identifies a publisher before `key` does; NULL: it has no name. */
+    /* The key that the name has if the publisher is a customer's; NULL if the entry says whose it is. */
+    char *topic_name_key;
     /* match.h sets these for a publisher. They are borrowed from the API's lists, or NULL. */
     const json_t *shown;   /* The publisher that it means. */
     const json_t *follows; /* Or one whose deliveries it must not repeat. */
@@ -62,6 +64,7 @@ void definition_close(struct definition *definition);
 char *definition_key_topic(const json_t *shown);
 char *definition_key_publisher(const json_t *shown);
 char *definition_key_name(const json_t *shown); /* NULL: the publisher has no name. */
+uint32_t definition_id(const json_t *shown);    /* 0 for NULL. */
 /* Returns whether a publisher's name is unique only in its topic (storage/model/publisher_name.h). */
 bool definition_is_named_in_topic(const json_t *shown);
 

@@ -18,11 +18,6 @@ static const char *text_of(const json_t *object, const char *name)
     return text != NULL ? text : "";
 }
 
-static uint32_t id_of(const json_t *row)
-{
-    return (uint32_t)json_integer_value(json_object_get(row, "id"));
-}
-
 static bool has_same(const json_t *row, const struct definition *entry, const char *member)
 {
     return strcmp(text_of(row, member), text_of(entry->state, member)) == 0;
@@ -70,11 +65,12 @@ static json_t *index_of(const json_t *rows)
 
 /* ---- Matching ---- */
 
-enum { KEYS = 3 };
+enum { KEY_NAME, KEY_NAME_IN_TOPIC, KEY_TARGET, KEY_MOVED_FROM, KEYS };
 
 static const json_t *rows_of(const json_t *index, const struct definition *entry, unsigned key)
 {
-    const char *const keys[KEYS] = {entry->name_key, entry->key, entry->earlier_key};
+    const char *const keys[KEYS] = {entry->name_key, entry->topic_name_key, entry->key,
+                                    entry->earlier_key};
     return json_object_get(index, keys[key]);
 }
 
@@ -89,11 +85,15 @@ static void claim(struct matcher *matcher, struct definition *entry, const json_
         /* One that had the target even earlier would repeat what the deleted one has delivered. */
         if (json_is_true(json_object_get(row, "deleted")) && has_same(row, entry, "topic"))
             return;
-        if (!has_same(row, entry, "topic") || !has_same(row, entry, "type") ||
-            table_get(&matcher->unclaimed, id_of(row)) == NULL)
+        const json_t *present = table_get(&matcher->unclaimed, definition_id(row));
+        if (!has_same(row, entry, "topic") || !has_same(row, entry, "type") || present == NULL)
             continue;
-        entry->shown = table_get(&matcher->unclaimed, id_of(row));
-        table_set(&matcher->unclaimed, id_of(row), NULL);
+        /* A publisher with another name may belong to another file. */
+        if (index == matcher->former && key >= KEY_TARGET && text_of(present, "name")[0] != '\0' &&
+            !has_same(present, entry, "name"))
+            return;
+        entry->shown = present;
+        table_set(&matcher->unclaimed, definition_id(row), NULL);
         /* A change needs the whole name of a Pub/Sub topic, which stays in its project. */
         const char *whole = text_of(row, "target"), *own = text_of(entry->state, "target");
         if (short_target(row) != NULL && strchr(own, '/') == NULL) {
@@ -126,18 +126,9 @@ static void follow(struct definition *entry, const json_t *rows, const json_t *f
     }
 }
 
-static int finish(const struct matcher *matcher, struct definition *entry, const json_t *former,
-                  struct error *error)
+static void find_followed(const struct matcher *matcher, struct definition *entry,
+                          const json_t *former)
 {
-    const json_t *owner = json_array_get(json_object_get(matcher->present, entry->name_key), 0);
-    /* One that belongs to another entry gives the name up. */
-    if (owner != NULL && table_get(&matcher->unclaimed, id_of(owner)) != NULL)
-        return error_set(error, ERR_CONFLICT,
-                         "the name %s belongs to publisher %u of %s, whose topic and type cannot "
-                         "change: rename or delete that first",
-                         text_of(owner, "name"), id_of(owner), text_of(owner, "topic"));
-    if (entry->shown != NULL)
-        return 0;
     follow(entry, json_object_get(matcher->former, text_of(entry->state, "topic")), former);
     for (unsigned key = 0; key < KEYS; key++) {
         follow(entry, rows_of(matcher->former, entry, key), former);
@@ -145,27 +136,24 @@ static int finish(const struct matcher *matcher, struct definition *entry, const
         if (strchr(text_of(entry->state, "target"), '/') != NULL)
             follow(entry, rows_of(matcher->present, entry, key), former);
     }
-    return 0;
 }
 
-int match_publishers(struct definitions *wanted, const json_t *publishers, const json_t *former,
-                     struct error *error)
+void match_publishers(struct definitions *wanted, const json_t *publishers, const json_t *former)
 {
     struct matcher matcher = {.present = index_of(publishers), .former = index_of(former)};
     size_t i;
     json_t *row;
-    int rc = 0;
-    json_array_foreach(publishers, i, row) table_set(&matcher.unclaimed, id_of(row), row);
+    json_array_foreach(publishers, i, row) table_set(&matcher.unclaimed, definition_id(row), row);
     for (i = 0; i < wanted->publisher_count; i++)
         wanted->publishers[i].shown = wanted->publishers[i].follows = NULL;
     for (unsigned round = 0; round < 2 * KEYS; round++)
         for (i = 0; i < wanted->publisher_count; i++)
             claim(&matcher, &wanted->publishers[i], round < KEYS ? matcher.present : matcher.former,
                   round % KEYS);
-    for (i = 0; i < wanted->publisher_count && rc == 0; i++)
-        rc = finish(&matcher, &wanted->publishers[i], former, error);
+    for (i = 0; i < wanted->publisher_count; i++)
+        if (wanted->publishers[i].shown == NULL)
+            find_followed(&matcher, &wanted->publishers[i], former);
     json_decref(matcher.present);
     json_decref(matcher.former);
     table_close(&matcher.unclaimed);
-    return rc;
 }

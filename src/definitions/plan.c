@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/json_write.h"
 #include "base/memory.h"
+#include "conflicts.h"
 #include "http/rules/publisher_secrets.h"
 #include "storage/apply/restore.h"
 
@@ -19,6 +20,7 @@ struct planner {
     size_t capacity;
     unsigned step;
     json_t *topics_with_new; /* The names of topics that get a new publisher. */
+    json_t *topics_in_use;   /* The names of the topics of the file's publishers. */
 };
 
 static struct change *add(struct planner *planner, enum change_kind kind)
@@ -33,7 +35,7 @@ static struct change *add(struct planner *planner, enum change_kind kind)
         plan->changes = changes;
     }
     struct change *change = &plan->changes[plan->count++];
-    *change = (struct change){.kind = kind, .step = planner->step};
+    *change = (struct change){.kind = kind, .step = planner->step, .position = plan->count};
     return change;
 }
 
@@ -57,6 +59,11 @@ static const char *text_of(const json_t *object, const char *name)
 static long long number_of(const json_t *object, const char *name)
 {
     return json_integer_value(json_object_get(object, name));
+}
+
+static bool is_left_out(const struct planner *planner, const char *key)
+{
+    return planner->options.only != NULL && json_object_get(planner->options.only, key) == NULL;
 }
 
 /* ---- The hold of a restored cluster ---- */
@@ -211,8 +218,10 @@ static struct change *add_patch(struct planner *planner, char *subject, char *pa
     return change;
 }
 
-static void add_options(struct planner *planner, const struct definition *wanted,
-                        const json_t *shown, const char *const *fields, char *subject, char *path)
+/* Returns the change, or NULL if none is needed. */
+static struct change *add_options(struct planner *planner, const struct definition *wanted,
+                                  const json_t *shown, const char *const *fields, char *subject,
+                                  char *path)
 {
     json_t *body = json_object();
     json_t *from = json_object();
@@ -230,21 +239,26 @@ static void add_options(struct planner *planner, const struct definition *wanted
         json_object_set_new(from, *fields, masked(*fields, json_object_get(shown, *fields)));
         json_object_set_new(to, *fields, masked(*fields, json_object_get(wanted->state, *fields)));
     }
-    if (of_customer != NULL &&
-        json_object_get(body, "target") != NULL) /* A new host would change it. */
-        json_object_set(body, "of_customer", of_customer);
     add_credentials(planner, wanted, shown, body);
     if (has_header_values(wanted))
         json_object_set(body, "headers", json_object_get(wanted->body, "headers"));
-    if (json_object_size(body) == 0) {
+    if (json_object_size(body) == 0 || is_left_out(planner, wanted->key)) {
         json_decref(body);
         json_decref(from);
         json_decref(to);
         free(subject);
         free(path);
-        return;
+        return NULL;
     }
-    add_patch(planner, subject, path, body, from, to)->has_masked |= has_header_values(wanted);
+    struct change *change = add_patch(planner, subject, path, body, from, to);
+    change->has_masked |= has_header_values(wanted);
+    change->key = strdup(wanted->key);
+    /* The API lifts the confinement for a new host, unless the request repeats the option. */
+    if (of_customer == NULL && strcmp(text_of(shown, "of_customer"), "no") != 0)
+        of_customer = json_object_get(shown, "of_customer");
+    if (of_customer != NULL && json_object_get(body, "target") != NULL)
+        json_object_set(body, "of_customer", of_customer);
+    return change;
 }
 
 void plan_take_comparison(struct plan *plan, size_t index, const json_t *names)
@@ -290,15 +304,20 @@ static void change_topic(struct planner *planner, const struct definition *wante
     others.body = json_copy(wanted->body);
     if (goes_alone)
         json_object_del(others.body, "inbox_secret");
-    add_options(planner, &others, shown, definition_topic_fields, print("topic %s", wanted->key),
-                topic_path(wanted->key, ""));
+    struct change *change =
+        add_options(planner, &others, shown, definition_topic_fields,
+                    print("topic %s", wanted->key), topic_path(wanted->key, ""));
     json_decref(others.body);
-    if (goes_alone)
-        add_patch(planner, print("topic %s", wanted->key), topic_path(wanted->key, ""),
-                  json_pack("{s:O}", "inbox_secret", secret), json_object(), json_object());
-    if (is_guarded)
-        json_object_set_new(planner->plan->changes[planner->plan->count - 1].body,
-                            "refuse_replaced_secret", json_true());
+    char *key = print("%s inbox_secret", wanted->key);
+    if (goes_alone && !is_left_out(planner, key)) {
+        change =
+            add_patch(planner, print("topic %s", wanted->key), topic_path(wanted->key, ""),
+                      json_pack("{s:O}", "inbox_secret", secret), json_object(), json_object());
+        change->key = strdup(key);
+    }
+    free(key);
+    if (is_guarded && change != NULL && json_object_get(change->body, "inbox_secret") != NULL)
+        json_object_set_new(change->body, "refuse_replaced_secret", json_true());
 }
 
 static void plan_topic(struct planner *planner, const struct definition *wanted,
@@ -309,7 +328,10 @@ static void plan_topic(struct planner *planner, const struct definition *wanted,
         json_array_append(planner->plan->topic_ids, json_object_get(shown, "id"));
         return;
     }
+    if (is_left_out(planner, wanted->key))
+        return;
     struct change *change = add(planner, CHANGE_CREATE);
+    change->key = strdup(wanted->key);
     change->subject = print("topic %s", wanted->key);
     change->method = "POST";
     change->path = strdup("/api/topics");
@@ -334,10 +356,27 @@ static int prune_topic(struct planner *planner, const json_t *shown)
     if (messages + scheduled > 0)
         change->loses = print("%lld stored and %lld scheduled messages", messages, scheduled);
     change->path = topic_path(name, scheduled > 0 ? "?force=true" : "");
+    if (json_object_get(planner->topics_in_use, name) != NULL)
+        change->refusal = strdup("it cannot be deleted, because the file has publishers of it: add "
+                                 "the topic to the file");
     return 0;
 }
 
 /* ---- Publishers ---- */
+
+static char *subject_of(const json_t *shown)
+{
+    return print("publisher %lld: %s -> %s", number_of(shown, "id"), text_of(shown, "topic"),
+                 text_of(shown, "target"));
+}
+
+const char *change_publisher_name(const struct change *change)
+{
+    const json_t *name = json_object_get(change->publisher, "name");
+    if (!json_is_string(name) && change->entry != NULL)
+        name = json_object_get(change->entry->state, "name");
+    return json_string_value(name);
+}
 
 /* `messages` is the count of its topic, or NULL if there is no such topic. */
 static void create_publisher(struct planner *planner, const struct definition *wanted,
@@ -350,7 +389,10 @@ static void create_publisher(struct planner *planner, const struct definition *w
     change->method = "POST";
     change->path = strdup("/api/publishers");
     change->body = json_copy(wanted->body);
-    change->lacks_topic = messages == NULL;
+    change->key = strdup(wanted->key);
+    change->entry = wanted;
+    if (messages == NULL)
+        change->refusal = strdup("its topic is neither in the file nor in the cluster");
     encoder_print(&subject, "publisher %s -> %s", topic, text_of(wanted->state, "target"));
     /* The API also accepts "true". */
     bool from_now = strcmp(text_of(wanted->body, "from_now"), "true") == 0 ||
@@ -385,13 +427,19 @@ static int plan_publisher(struct planner *planner, const struct definition *want
         return error_set(planner->error, ERR_INVALID,
                          "the publisher %s -> %s lacks a credential: %s", topic, target,
                          wanted->missing);
+    json_object_set_new(planner->topics_in_use, topic, json_true());
     if (shown != NULL) {
         long long id = number_of(shown, "id");
-        add_options(planner, wanted, shown, definition_publisher_fields,
-                    print("publisher %lld: %s -> %s", id, topic, target),
-                    print("/api/publishers/%lld", id));
+        struct change *change = add_options(planner, wanted, shown, definition_publisher_fields,
+                                            print("publisher %lld: %s -> %s", id, topic, target),
+                                            print("/api/publishers/%lld", id));
+        if (change != NULL) {
+            change->entry = wanted;
+            change->publisher = shown;
+        }
         json_array_append_new(planner->plan->publisher_ids, json_integer(id));
-    } else if (!is_held(planner, wanted->body, NULL, "active")) {
+    } else if (!is_held(planner, wanted->body, NULL, "active") &&
+               !is_left_out(planner, wanted->key)) {
         create_publisher(planner, wanted, messages);
     }
     return 0;
@@ -438,8 +486,8 @@ static int prune_publisher(struct planner *planner, const json_t *shown)
                       id, text_of(shown, "topic"), text_of(shown, "target"), encoder_text(&losses));
     } else {
         struct change *change = add(planner, CHANGE_DELETE);
-        change->subject = print("publisher %lld: %s -> %s", id, text_of(shown, "topic"),
-                                text_of(shown, "target"));
+        change->subject = subject_of(shown);
+        change->publisher = shown;
         change->loses = loses ? print("%s", encoder_text(&losses)) : NULL;
         change->method = "DELETE";
         bool checks = !loses && !planner->options.no_conditions;
@@ -496,6 +544,71 @@ static int plan_wanted(struct planner *planner, const struct definitions *wanted
     return rc;
 }
 
+/* Refuses the new publishers for which their topic has no place. Deletions come too late for them. */
+static void check_max_publishers(struct planner *planner, const struct definitions *wanted,
+                                 const json_t *topics)
+{
+    struct plan *plan = planner->plan;
+    json_t *options = index_of(topics, definition_key_topic), *counts = json_object(), *shown;
+    const char *name;
+    json_object_foreach(options, name, shown)
+        json_object_set(counts, name, json_object_get(shown, "publishers"));
+    for (size_t i = 0; i < wanted->topic_count; i++)
+        if (!is_left_out(planner, wanted->topics[i].key))
+            json_object_set(options, wanted->topics[i].key, wanted->topics[i].state);
+    for (size_t i = 0; i < plan->count; i++) {
+        struct change *change = &plan->changes[i];
+        if (change->kind != CHANGE_CREATE || change->entry == NULL || change->refusal != NULL)
+            continue;
+        name = text_of(change->entry->state, "topic");
+        long long most = number_of(json_object_get(options, name), "max_publishers");
+        if (most != 0 && number_of(counts, name) >= most)
+            change->refusal = print("the topic has reached its max_publishers of %lld: raise that "
+                                    "limit, or first delete a publisher",
+                                    most);
+        json_object_set_new(counts, name, json_integer(number_of(counts, name) + 1));
+    }
+    json_decref(options);
+    json_decref(counts);
+}
+
+/* A pruned publisher is deleted last, but its name is needed before. */
+static void free_name(struct planner *planner, const json_t *shown)
+{
+    add_patch(planner, subject_of(shown), print("/api/publishers/%lld", number_of(shown, "id")),
+              json_pack("{s:n}", "name"), json_pack("{s:s}", "name", text_of(shown, "name")),
+              json_pack("{s:n}", "name"))
+        ->publisher = shown;
+}
+
+static int compare_steps(const void *left, const void *right)
+{
+    const struct change *a = left, *b = right;
+    if (a->step != b->step)
+        return a->step < b->step ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+/* Orders the changes of publishers, which follow those of topics, and refuses the impossible ones. */
+static void order_publishers(struct planner *planner, const struct definitions *wanted,
+                             const json_t *topics, const json_t *publishers, const json_t *pruned)
+{
+    struct plan *plan = planner->plan;
+    size_t first = 0, end = plan->count;
+    while (first < end && plan->changes[first].entry == NULL)
+        first++;
+    if (first == end)
+        return;
+    unsigned last_step = conflicts_resolve(plan->changes + first, end - first, publishers, pruned,
+                                           planner->step + 1);
+    check_max_publishers(planner, wanted, topics);
+    for (size_t i = first; i < end; i++)
+        if (plan->changes[i].takes_pruned_name && plan->changes[i].refusal == NULL)
+            free_name(planner, plan->changes[i].holders[HOLDS_NAME]);
+    qsort(plan->changes, plan->count, sizeof *plan->changes, compare_steps);
+    planner->step = last_step;
+}
+
 static int plan_prune(struct planner *planner, json_t *topics, json_t *publishers)
 {
     const char *key;
@@ -523,8 +636,7 @@ static void note_unlisted(struct planner *planner, json_t *publishers)
     json_object_foreach(publishers, key, shown)
     {
         const char *topic = text_of(shown, "topic");
-        char *subject = print("publisher %lld: %s -> %s", number_of(shown, "id"), topic,
-                              text_of(shown, "target"));
+        char *subject = subject_of(shown);
         json_object_set_new(planner->plan->unlisted, subject,
                             json_boolean(json_object_get(planner->topics_with_new, topic) != NULL));
         free(subject);
@@ -534,8 +646,11 @@ static void note_unlisted(struct planner *planner, json_t *publishers)
 int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
               struct plan_options options, struct plan *ret, struct error *error)
 {
-    struct planner planner = {
-        .plan = ret, .options = options, .error = error, .topics_with_new = json_object()};
+    struct planner planner = {.plan = ret,
+                              .options = options,
+                              .error = error,
+                              .topics_with_new = json_object(),
+                              .topics_in_use = json_object()};
     json_t *topics_left = index_of(topics, definition_key_topic);
     json_t *publishers_left = index_of(publishers, definition_key_publisher);
     *ret = (struct plan){.unlisted = json_object(),
@@ -543,11 +658,15 @@ int plan_make(const struct definitions *wanted, const json_t *topics, const json
                          .publisher_ids = json_array(),
                          .release = options.automatic ? find_hold(topics, publishers) : NULL};
     int rc = plan_wanted(&planner, wanted, topics_left, publishers_left);
+    if (rc == 0)
+        order_publishers(&planner, wanted, topics, publishers,
+                         options.prune ? publishers_left : NULL);
     if (rc == 0 && options.prune)
         rc = plan_prune(&planner, topics_left, publishers_left);
     else
         note_unlisted(&planner, publishers_left);
     json_decref(planner.topics_with_new);
+    json_decref(planner.topics_in_use);
     json_decref(topics_left);
     json_decref(publishers_left);
     if (rc != 0)
@@ -561,6 +680,8 @@ void plan_close(struct plan *plan)
         struct change *change = &plan->changes[i];
         free(change->subject);
         free(change->path);
+        free(change->key);
+        free(change->refusal);
         free(change->loses);
         json_decref(change->from);
         json_decref(change->to);

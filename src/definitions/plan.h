@@ -21,9 +21,13 @@ struct plan_options {
     bool automatic;
     bool only_compares;  /* The run changes nothing, but has the node compare masked values. */
     uint64_t applied_ms; /* When the last applied file was read; 0: unknown. */
+    /* The plan has only the changes whose `key` is a member of this object; NULL: it has all. */
+    json_t *only;
 };
 
 enum change_kind { CHANGE_CREATE, CHANGE_OPTIONS, CHANGE_DELETE };
+
+enum holding { HOLDS_NAME, HOLDS_TARGET, HOLDINGS };
 
 struct change {
     enum change_kind kind;
@@ -38,11 +42,18 @@ struct change {
     json_t *body; /* May hold credentials; NULL: none. */
     /* The new publisher also gets its topic's stored messages. */
     bool gets_stored;
-    bool lacks_topic; /* Its topic is neither in the file nor in the cluster. */
     /* The change only resends secrets, which may equal the stored ones. */
     bool resends_only;
     /* It sends secrets that only the node can compare with the stored ones. */
     bool has_masked;
+    char *key;     /* Identifies it in each plan of the same file; NULL if it comes from pruning. */
+    char *refusal; /* What is in its way, so that it is not sent; NULL: nothing. */
+    /* These are borrowed, and NULL where they do not apply. */
+    const struct definition *entry;  /* The file's entry of a publisher. */
+    const json_t *publisher;         /* The existing publisher that it changes. */
+    const json_t *holders[HOLDINGS]; /* See conflicts.h. */
+    bool takes_pruned_name;
+    size_t position; /* Keeps the file's order within a step. */
 };
 
 struct plan {
@@ -66,6 +77,9 @@ struct plan {
 int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
               struct plan_options options, struct plan *ret, struct error *error);
 void plan_close(struct plan *plan);
+
+/* Returns the name of the change's publisher, or NULL. */
+const char *change_publisher_name(const struct change *change);
 
 /* Takes the names of the options that a change with `has_masked` would alter, as the node has
  * compared them. */

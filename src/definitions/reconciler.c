@@ -14,6 +14,11 @@ static const char caller[] = "definitions";
 
 static void on_timer(uv_timer_t *timer);
 
+static bool applies_all(const struct reconciler *reconciler)
+{
+    return !reconciler->checks && !reconciler->retries;
+}
+
 struct free_job {
     uv_work_t work;
     struct definitions_run *run;
@@ -78,7 +83,8 @@ static void read_file(uv_work_t *work)
 {
     struct reconciler *reconciler = work->data;
     reconciler->error = (struct error){0};
-    reconciler->read_ms = clock_wall_ms();
+    if (applies_all(reconciler))
+        reconciler->read_ms = clock_wall_ms();
     definitions_read(reconciler->path, &reconciler->read, &reconciler->error);
 }
 
@@ -102,7 +108,7 @@ static void on_read(uv_work_t *work, int status)
     struct reconciler *reconciler = work->data;
     (void)status;
     reconciler->working = false;
-    if (reconciler->leads && !reconciler->checks)
+    if (reconciler->leads && applies_all(reconciler))
         watch_named_files(reconciler);
     if (reconciler->error.code != 0)
         report_error(reconciler);
@@ -110,7 +116,8 @@ static void on_read(uv_work_t *work, int status)
         reconciler->run = definitions_run_new(
             &reconciler->read, (struct plan_options){.automatic = true,
                                                      .only_compares = reconciler->checks,
-                                                     .applied_ms = reconciler->applied_ms});
+                                                     .applied_ms = reconciler->applied_ms,
+                                                     .only = reconciler->refused});
     definitions_close(&reconciler->read);
     schedule(reconciler);
 }
@@ -129,8 +136,9 @@ static void report_refusals(struct reconciler *reconciler, const json_t *refusal
         const json_t *refusal = json_array_get(refusals, i);
         const char *subject = json_string_value(json_object_get(refusal, "subject"));
         const char *detail = detail_of(json_object_get(refusal, "problem"));
-        LOG_ERROR("definitions", "cannot apply a change of the file of definitions",
-                  FIELD_TEXT("change", subject), FIELD_TEXT("answer", detail));
+        if (!reconciler->retries)
+            LOG_ERROR("definitions", "cannot apply a change of the file of definitions",
+                      FIELD_TEXT("change", subject), FIELD_TEXT("answer", detail));
         if (i == 0)
             encoder_print(&reason, "%s: %s", subject, detail);
     }
@@ -208,12 +216,24 @@ static void report_differences(struct reconciler *reconciler, const struct plan 
     encoder_close(&reason);
 }
 
+static void remember_refused(struct reconciler *reconciler, const json_t *refusals)
+{
+    size_t i;
+    const json_t *refusal;
+    json_decref(reconciler->refused);
+    reconciler->refused = json_array_size(refusals) > 0 ? json_object() : NULL;
+    json_array_foreach(refusals, i, refusal) json_object_set_new(
+        reconciler->refused, json_string_value(json_object_get(refusal, "key")), json_true());
+}
+
 static void on_done(struct reconciler *reconciler)
 {
     const json_t *refusals = definitions_run_refusals(reconciler->run);
     const struct plan *plan = definitions_run_plan(reconciler->run);
     /* The end of a hold must still apply what it has held back. */
-    reconciler->held = plan->held > 0 || (reconciler->checks && reconciler->held);
+    reconciler->held = plan->held > 0 || (!applies_all(reconciler) && reconciler->held);
+    if (!reconciler->checks)
+        remember_refused(reconciler, refusals);
     if (json_array_size(refusals) > 0) {
         report_refusals(reconciler, refusals);
         return;
@@ -224,6 +244,11 @@ static void on_done(struct reconciler *reconciler)
     }
     if (!reconciler->checks)
         reconciler->applied_ms = reconciler->read_ms;
+    if (reconciler->retries) { /* The other entries may differ. */
+        set_status(reconciler, "applying", "");
+        reconciler->needs_check = true;
+        return;
+    }
     if (plan->held > 0) {
         report_hold(reconciler, plan);
         return;
@@ -269,7 +294,7 @@ static void take_plan(struct reconciler *reconciler, const struct plan *plan)
         return;
     replace_defined(&reconciler->status.topics, plan->topic_ids);
     replace_defined(&reconciler->status.publishers, plan->publisher_ids);
-    if (!reconciler->checks)
+    if (applies_all(reconciler))
         log_plan(plan);
 }
 
@@ -279,6 +304,7 @@ static void on_taken(uv_work_t *work, int status)
     (void)status;
     reconciler->working = false;
     reconciler->failed = reconciler->error.code != 0;
+    reconciler->lacks_plan = reconciler->failed && applies_all(reconciler);
     if (reconciler->failed)
         report_error(reconciler);
     else
@@ -324,7 +350,7 @@ static void on_answer(void *context, int status, struct slice body)
     reconciler->in_flight--;
     if (status == 429 || status >= 500) {
         reconciler->failed = true;
-        reconciler->restart |= !reconciler->checks;
+        reconciler->restart |= applies_all(reconciler);
         reconciler->needs_check = true;
         reconciler->wait_ms = RETRY_MS;
     } else if (!definitions_run_accepts(reconciler->run, status)) {
@@ -392,7 +418,11 @@ static void on_timer(uv_timer_t *timer)
         uv_timer_start(timer, on_timer, GATHER_MS, 0);
     if (!reconciler->restart && (!reconciler->needs_check || has_run))
         return;
-    reconciler->checks = !reconciler->restart;
+    reconciler->restart |= reconciler->lacks_plan;
+    if (reconciler->restart)
+        remember_refused(reconciler, NULL);
+    reconciler->retries = reconciler->refused != NULL;
+    reconciler->checks = !reconciler->restart && !reconciler->retries;
     reconciler->restart = reconciler->needs_check = false;
     reconciler->working = uv_queue_work(timer->loop, &reconciler->work, read_file, on_read) == 0;
 }
@@ -443,7 +473,9 @@ static bool may_matter(const struct reconciler *reconciler, const struct applied
     switch (applied->type) {
     case COMMAND_TOPIC_CREATE:
     case COMMAND_PUBLISHER_CREATE:
-        return status->reason[0] != '\0' || (runs && reconciler->checks);
+        return any;
+    case COMMAND_LEVEL: /* A refused option may have needed it. */
+        return reconciler->refused != NULL;
     case COMMAND_TOPIC_DELETE: /* It may take publishers of the file with it. */
         return true;
     case COMMAND_TOPIC_UPDATE:
@@ -477,6 +509,7 @@ void reconciler_close(struct reconciler *reconciler)
     reconciler->leads = false;
     table_close(&reconciler->status.topics);
     table_close(&reconciler->status.publishers);
+    remember_refused(reconciler, NULL);
     if (!reconciler->working)
         end_run(reconciler);
     if (reconciler->timer.data == NULL)

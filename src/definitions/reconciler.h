@@ -2,11 +2,11 @@
  * leader, and when that file or one that it refers to changes.
  *
  * Topics and publishers that are not in the file stay. A change that gets 429 or 5xx is retried. A
- * change that stays refused (run.h) is logged and shown in `status`, and waits until the file or
- * the leader changes.
+ * change that stays refused (run.h) is logged and shown in `status`.
  *
- * A change by hand stays until then, too. It starts a *check*: a run that changes nothing, and only
- * reports what differs. Thread: the loop. */
+ * A change by hand stays until the file or the leader changes. It may have ended a conflict, so it
+ * starts a *retry*: a run of only the refused changes. If none are left, it starts a *check*: a run
+ * that changes nothing, and only reports what differs. Thread: the loop. */
 #ifndef POSTOFFICE_DEFINITIONS_RECONCILER_H
 #define POSTOFFICE_DEFINITIONS_RECONCILER_H
 
@@ -27,6 +27,9 @@ struct reconciler {
     bool held;          /* The last plan left changes out because of a hold. */
     bool needs_check;   /* Something was changed by hand since the lists were read. */
     bool checks;        /* The run is a check. */
+    bool retries;       /* The run is a retry. */
+    bool lacks_plan;    /* The file could not be planned, so a retry applies all of it. */
+    json_t *refused;    /* Has the keys of the refused changes; NULL: there are none. */
     bool restart;       /* Start a new run once no request is in flight. */
     bool failed;        /* The run sends nothing more, and waits for its requests. */
     unsigned in_flight; /* The number of requests in flight. */
@@ -36,7 +39,7 @@ struct reconciler {
     struct encoder list; /* The answer with the latest page of a list. */
     struct error error;
     struct backend_definitions status;
-    uint64_t read_ms; /* When the file was last read, by the wall clock. */
+    uint64_t read_ms; /* When the file was last read to apply all of it, by the wall clock. */
     /* The `read_ms` of the last run that applied all of it. */
     uint64_t applied_ms;
     struct file_watch named; /* The files that the definitions refer to. */

@@ -2,6 +2,8 @@
 
 #include "base/codec.h"
 #include "base/memory.h"
+#include "base/table.h"
+#include "conflicts.h"
 #include "masks.h"
 #include "match.h"
 
@@ -18,12 +20,14 @@ struct definitions_run {
     json_t *unread; /* Its keys are the topics whose former publishers are yet to be read. */
     json_t *cursor; /* The cursor of the next page; NULL for the first. */
     struct plan plan;
-    size_t sent;           /* The number of changes sent. */
-    size_t done;           /* The number of changes answered. */
-    json_t *refusals;      /* The answered changes that were refused. */
-    unsigned refused_step; /* The step of the first refusal. */
-    unsigned plans;        /* The number of earlier plans. */
-    json_t *planned;       /* The changes of earlier plans, as keys. */
+    size_t sent;            /* The number of changes sent. */
+    size_t done;            /* The number of changes answered. */
+    json_t *refusals;       /* The answered changes that were refused. */
+    unsigned refused_step;  /* The step of the first refusal. */
+    size_t unsent;          /* The number of refusals that needed no request. */
+    struct table unchanged; /* Has the ids of the publishers whose changes were refused. */
+    unsigned plans;         /* The number of earlier plans. */
+    json_t *planned;        /* The changes of earlier plans, as keys. */
     bool reading;
     struct encoder path; /* The path of the last list request. */
     char *body;
@@ -35,6 +39,7 @@ struct definitions_run *definitions_run_new(struct definitions *wanted, struct p
     run->wanted = *wanted;
     *wanted = (struct definitions){0};
     run->options = options;
+    run->options.only = json_deep_copy(options.only);
     run->refusals = json_array();
     run->planned = json_object();
     run->unread = json_object();
@@ -52,6 +57,8 @@ void definitions_run_free(struct definitions_run *run)
     for (unsigned i = 0; i < PLANNED; i++)
         json_decref(run->lists[i]);
     json_decref(run->refusals);
+    json_decref(run->options.only);
+    table_close(&run->unchanged);
     json_decref(run->planned);
     json_decref(run->unread);
     json_decref(run->cursor);
@@ -113,9 +120,9 @@ static size_t in_flight_limit(size_t done)
 }
 
 /* Returns the next change, or NULL if there is none or it must wait. */
-static const struct change *next_change(const struct definitions_run *run)
+static struct change *next_change(const struct definitions_run *run)
 {
-    const struct change *change = &run->plan.changes[run->sent];
+    struct change *change = &run->plan.changes[run->sent];
     size_t in_flight = run->sent - run->done;
     if (run->phase != CHANGING || run->sent == run->plan.count)
         return NULL;
@@ -126,6 +133,43 @@ static const struct change *next_change(const struct definitions_run *run)
         run->refused_step < change->step)
         return NULL;
     return in_flight < in_flight_limit(run->done) ? change : NULL;
+}
+
+json_t *definitions_refusal_new(const struct change *change, int status, const json_t *problem)
+{
+    return json_pack("{s:s, s:s?, s:s?, s:i, s:o?}", "subject", change->subject, "name",
+                     change_publisher_name(change), "key", change->key, "status", status, "problem",
+                     status == 0 ? json_pack("{s:s}", "detail", change->refusal)
+                                 : json_incref((json_t *)problem));
+}
+
+static void note_refusal(struct definitions_run *run, const struct change *change, int status,
+                         const json_t *problem)
+{
+    if (json_array_size(run->refusals) == 0)
+        run->refused_step = change->step;
+    if (change->publisher != NULL)
+        table_set(&run->unchanged, definition_id(change->publisher), run);
+    json_array_append_new(run->refusals, definitions_refusal_new(change, status, problem));
+    run->done++;
+}
+
+/* Skips the changes that something is in the way of. The node would not refuse all of them: it
+ * creates a publisher even if the name is taken. */
+static const struct change *next_possible_change(struct definitions_run *run)
+{
+    struct change *change;
+    while ((change = next_change(run)) != NULL) {
+        for (enum holding what = 0; what < HOLDINGS; what++)
+            if (table_get(&run->unchanged, definition_id(change->holders[what])) != NULL)
+                conflicts_refuse_behind(change, what);
+        if (change->refusal == NULL)
+            break;
+        run->sent++;
+        run->unsent++;
+        note_refusal(run, change, 0, NULL);
+    }
+    return change;
 }
 
 bool definitions_run_next(struct definitions_run *run, struct definitions_request *ret)
@@ -145,7 +189,7 @@ bool definitions_run_next(struct definitions_run *run, struct definitions_reques
         run->sent++;
         run->done++;
     }
-    const struct change *change = next_change(run);
+    const struct change *change = next_possible_change(run);
     if (change == NULL)
         return false;
     run->sent++;
@@ -170,7 +214,7 @@ static void find_unread(struct definitions_run *run)
 {
     json_t *topic, *unmatched = json_object();
     size_t i;
-    (void)match_publishers(&run->wanted, run->lists[READING_PUBLISHERS], NULL, NULL);
+    match_publishers(&run->wanted, run->lists[READING_PUBLISHERS], NULL);
     for (i = 0; i < run->wanted.publisher_count; i++) {
         const struct definition *entry = &run->wanted.publishers[i];
         if (entry->shown == NULL)
@@ -200,9 +244,8 @@ static int end_list(struct definitions_run *run, struct error *error)
     if (run->phase != READING_FORMER || json_object_size(run->unread) > 0)
         return 0;
     run->phase = PLANNED;
-    int rc = match_publishers(&run->wanted, publishers, run->lists[READING_FORMER], error);
-    if (rc == 0)
-        rc = masks_resolve(&run->wanted, topics, error);
+    match_publishers(&run->wanted, publishers, run->lists[READING_FORMER]);
+    int rc = masks_resolve(&run->wanted, topics, error);
     return rc == 0 ? plan_make(&run->wanted, topics, publishers, run->options, &run->plan, error)
                    : rc;
 }
@@ -246,11 +289,7 @@ bool definitions_run_refused(struct definitions_run *run, const struct change *c
         run->plans = 0;
     }
     run->options.keeps_arriving |= status == 409 && change->kind == CHANGE_DELETE;
-    if (json_array_size(run->refusals) == 0)
-        run->refused_step = change->step;
-    json_array_append_new(run->refusals, json_pack("{s:s, s:i, s:O?}", "subject", change->subject,
-                                                   "status", status, "problem", problem));
-    run->done++;
+    note_refusal(run, change, status, problem);
     return true;
 }
 
@@ -285,7 +324,7 @@ bool definitions_run_replan(struct definitions_run *run)
     struct encoder name = {0};
     size_t refused = json_array_size(run->refusals);
     bool stuck = run->plans > 0 && refused == run->done;
-    if (refused == 0 || stuck || run->options.only_compares ||
+    if (refused == run->unsent || stuck || run->options.only_compares ||
         run->plans + 1 == DEFINITIONS_PLANS_MAX)
         return false;
     for (size_t i = 0; i < run->plan.count; i++)
@@ -297,7 +336,8 @@ bool definitions_run_replan(struct definitions_run *run)
     for (unsigned i = 0; i < PLANNED; i++)
         json_array_clear(run->lists[i]);
     run->plans++;
-    run->sent = run->done = 0;
+    run->sent = run->done = run->unsent = 0;
+    table_close(&run->unchanged);
     run->phase = READING_TOPICS;
     return true;
 }

@@ -4,8 +4,8 @@
  *        ^                                                                             |
  *        +--------------------------- definitions_run_replan() ------------------------+
  *
- * A refused change holds back only deletions. After a refusal a new plan is made, because somebody
- * may have changed the cluster since the lists were read.
+ * A refused change holds back only deletions. If the node has refused it, a new plan is made,
+ * because somebody may have changed the cluster since the lists were read.
  *
  * The caller sends each request and passes in its answer: the command line over HTTP, the leader to
  * its own API. Many changes are sent at once, because changes in flight share their two disk syncs.
@@ -37,7 +37,7 @@ struct definitions_request {
 
 struct definitions_run;
 
-/* Takes ownership of the definitions. */
+/* Takes ownership of the definitions, and copies the options. */
 struct definitions_run *definitions_run_new(struct definitions *wanted,
                                             struct plan_options options);
 void definitions_run_free(struct definitions_run *run); /* NULL is fine. */
@@ -58,8 +58,11 @@ bool definitions_run_refused(struct definitions_run *run, const struct change *c
 /* Call it when all changes are answered. Returns true if the lists are to be read again. Otherwise
  * the refusals are final. */
 bool definitions_run_replan(struct definitions_run *run);
-/* Returns the final refusals as a list of {"subject", "status", "problem"}. */
+/* Returns the final refusals as a list of definitions_refusal_new(). */
 const json_t *definitions_run_refusals(const struct definitions_run *run);
+/* Returns {"subject", "name", "key", "status", "problem"}. The status 0 stands for the change's own
+ * `refusal`, which becomes the detail of the problem. */
+json_t *definitions_refusal_new(const struct change *change, int status, const json_t *problem);
 /* Returns whether the plan has a change that no earlier plan of this run had. */
 bool definitions_run_has_new_changes(const struct definitions_run *run);
 

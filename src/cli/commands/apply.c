@@ -62,16 +62,38 @@ int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
     return failures == 0 ? STATUS_DONE : STATUS_FAILED;
 }
 
-/* ---- Secrets, which only the node can compare ---- */
+/* ---- What only the node can tell: whether secrets differ, and what it would refuse ---- */
 
+static bool is_asked(const struct change *change, bool is_dry)
+{
+    if (change->refusal != NULL || change->kind == CHANGE_DELETE)
+        return false;
+    if (change->kind == CHANGE_OPTIONS)
+        return change->has_masked || is_dry;
+    return is_dry && change->entry != NULL &&
+           strcmp(json_text_of(change->body, "type"), "pubsub") != 0;
+}
+
+/* The addresses of a new publisher are compared with a publisher that does not exist. The node checks
+ * them first, so it returns 400 for a forbidden address, and 404 otherwise. */
 static void ask_to_compare(struct client_pool *pool, const struct change *change)
 {
     char path[64 + BOUND_TOPIC_NAME];
-    char *body = json_tree_text(change->body);
-    snprintf(path, sizeof path, "%s/compare", change->path);
+    json_t *addresses = NULL;
+    if (change->kind == CHANGE_CREATE) {
+        addresses =
+            json_pack("{s:O*, s:O*, s:O*}", "target", json_object_get(change->body, "target"),
+                      "oauth_token_url", json_object_get(change->body, "oauth_token_url"),
+                      "of_customer", json_object_get(change->body, "of_customer"));
+        snprintf(path, sizeof path, "%s/%d/compare", change->path, INT32_MAX);
+    } else {
+        snprintf(path, sizeof path, "%s/compare", change->path);
+    }
+    char *body = json_tree_text(addresses != NULL ? addresses : change->body);
     client_pool_send(
         pool, &(struct client_request){.method = "POST", .path = path, .body = slice_text(body)},
         change);
+    json_decref(addresses);
     free(body);
 }
 
@@ -81,18 +103,29 @@ static void take_refusal(struct definitions_run *run, const struct pool_answer *
 {
     const struct change *change = taken->context;
     const char *field;
+    /* An earlier change of the plan will free that name or target. */
+    if (strcmp(json_text_of(taken->answer.json, "code"), "exists") == 0 &&
+        (change->holders[HOLDS_NAME] != NULL || change->holders[HOLDS_TARGET] != NULL))
+        return;
     json_t *texts, *names = json_array();
     json_object_foreach((json_t *)json_below(taken->answer.json, "data.errors"), field, texts)
         json_array_append_new(names, json_string(field));
     definitions_run_take_comparison(run, change, names);
     json_decref(names);
     if (refusals != NULL)
-        json_array_append_new(refusals,
-                              json_pack("{s:s, s:i, s:O?}", "subject", change->subject, "status",
-                                        (int)taken->answer.status, "problem", taken->answer.json));
+        json_array_append_new(refusals, definitions_refusal_new(change, (int)taken->answer.status,
+                                                                taken->answer.json));
 }
 
-/* Returns false if some are left uncompared: the node is too old, or the token may only read.
+static bool has_masked(const struct plan *plan)
+{
+    bool found = false;
+    for (size_t i = 0; i < plan->count; i++)
+        found |= plan->changes[i].has_masked;
+    return found;
+}
+
+/* Returns false if secrets are left uncompared: the node is too old, or the token may only read.
  * Appends to `refusals`, unless that is NULL, what definitions_run_refusals() would have. */
 static bool compare_masked(struct definitions_run *run, struct client_pool *pool, json_t *refusals)
 {
@@ -103,19 +136,20 @@ static bool compare_masked(struct definitions_run *run, struct client_pool *pool
     bool compared = true;
     for (;; in_flight--) {
         for (; next < plan->count && in_flight < DEFINITIONS_SERIAL; next++) {
-            if (!plan->changes[next].has_masked)
+            if (!is_asked(&plan->changes[next], refusals != NULL))
                 continue;
             ask_to_compare(pool, &plan->changes[next]);
             in_flight++;
         }
         if (!client_pool_take(pool, &taken))
-            return compared;
+            return compared || !has_masked(plan);
+        const struct change *change = taken.context;
         const json_t *names = json_below(taken.answer.json, "data.changes");
         if (json_is_array(names)) {
             definitions_run_take_comparison(run, taken.context, names);
         } else if (taken.answer.status == 400 || taken.answer.status == 409) {
             take_refusal(run, &taken, refusals);
-        } else {
+        } else if (taken.answer.status != 404 || change->kind != CHANGE_CREATE) {
             compared = false;
             next = plan->count; /* The others would fail, too. */
         }
@@ -127,6 +161,21 @@ static bool compare_masked(struct definitions_run *run, struct client_pool *pool
 static void print_text(struct encoder *out, const char *text)
 {
     terminal_escape(out, slice_text(text));
+}
+
+/* A terminal also gets the name: "publisher 3 (crm): orders -> URL", or "publisher crm: ...". */
+static void print_subject(struct encoder *out, const char *subject, const char *name)
+{
+    if (name != NULL && terminal_is_output()) {
+        const char *rest = subject + strlen("publisher ");
+        size_t digits = strspn(rest, "0123456789");
+        bool has_id = rest[digits] == ':';
+        encoder_print(out, "publisher %.*s%s", has_id ? (int)digits : 0, rest, has_id ? " (" : "");
+        print_text(out, name);
+        encoder_print(out, has_id ? ")" : ": ");
+        subject = has_id ? rest + digits : rest;
+    }
+    print_text(out, subject);
 }
 
 static void print_value(struct encoder *out, const json_t *value)
@@ -172,11 +221,13 @@ static void print_plan(const struct plan *plan)
         counts[change->kind]++;
         encoder_print(&out, "%s%s ", terminal_colour_on(kinds[change->kind].colour),
                       kinds[change->kind].sign);
-        print_text(&out, change->subject);
+        print_subject(&out, change->subject, change_publisher_name(change));
         encoder_print(&out, "%s\n", terminal_colour_off(kinds[change->kind].colour));
         print_options(&out, change);
         if (change->loses != NULL)
             encoder_print(&out, "    lost with it: %s\n", change->loses);
+        if (change->refusal != NULL && terminal_is_output())
+            encoder_print(&out, "    This change is not possible, and will be left out.\n");
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");
@@ -248,7 +299,16 @@ static int replan_and_apply(struct definitions_run *run, struct client_pool *poo
     return apply_run_phase(run, pool, invocation);
 }
 
-static int report_refusals(const json_t *refusals, const struct invocation *invocation)
+static void report_held_deletions(const struct plan *plan, const json_t *refusals)
+{
+    /* Deletions come last, and only the file's entries have a key. */
+    if (json_is_string(json_object_get(json_array_get(refusals, 0), "key")) &&
+        plan->changes[plan->count - 1].kind == CHANGE_DELETE)
+        fputs("  Nothing is deleted while a change is refused.\n", stderr);
+}
+
+static int report_refusals(const struct plan *plan, const json_t *refusals,
+                           const struct invocation *invocation)
 {
     size_t count = json_array_size(refusals);
     struct client *client = client_new(invocation);
@@ -256,12 +316,21 @@ static int report_refusals(const json_t *refusals, const struct invocation *invo
         const json_t *refusal = json_array_get(refusals, i);
         const struct answer answer = {.status = (long)json_count_of(refusal, "status"),
                                       .json = json_object_get(refusal, "problem")};
-        fprintf(stderr, "postoffice: %s:\n", json_text_of(refusal, "subject"));
-        client_report(client, invocation, &answer);
+        struct encoder line = {0};
+        print_subject(&line, json_text_of(refusal, "subject"),
+                      json_string_value(json_object_get(refusal, "name")));
+        encoder_print(&line, answer.status == 0 ? ": " : ":");
+        if (answer.status == 0)
+            print_text(&line, json_text_of(answer.json, "detail"));
+        fprintf(stderr, "postoffice: %s\n", encoder_text(&line));
+        encoder_close(&line);
+        if (answer.status != 0)
+            client_report(client, invocation, &answer);
     }
     if (count > DEFINITIONS_REPORTED_MAX)
         fprintf(stderr, "  %zu other changes were also refused.\n",
                 count - DEFINITIONS_REPORTED_MAX);
+    report_held_deletions(plan, refusals);
     client_free(client);
     return count == 0 ? STATUS_DONE : STATUS_FAILED;
 }
@@ -273,18 +342,9 @@ static int apply_changes(struct definitions_run *run, struct client_pool *pool,
     int status = apply_run_phase(run, pool, invocation);
     while (status == STATUS_DONE && definitions_run_replan(run))
         status = replan_and_apply(run, pool, invocation);
-    return status == STATUS_DONE ? report_refusals(definitions_run_refusals(run), invocation)
+    return status == STATUS_DONE ? report_refusals(definitions_run_plan(run),
+                                                   definitions_run_refusals(run), invocation)
                                  : status;
-}
-
-static bool report_missing_topics(const struct plan *plan)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < plan->count; i++)
-        if (plan->changes[i].lacks_topic && count++ < DEFINITIONS_REPORTED_MAX)
-            fprintf(stderr, "postoffice: %s: its topic is neither in the file nor in the cluster\n",
-                    plan->changes[i].subject);
-    return count > 0;
 }
 
 static int change(struct definitions_run *run, struct client_pool *pool,
@@ -304,9 +364,13 @@ static int change(struct definitions_run *run, struct client_pool *pool,
               "them again, which may change them.\n",
               stderr);
     if (is_dry) {
-        int status = report_refusals(refusals, invocation);
+        for (size_t i = 0; i < plan->count; i++)
+            if (plan->changes[i].refusal != NULL)
+                json_array_append_new(refusals,
+                                      definitions_refusal_new(&plan->changes[i], 0, NULL));
+        int status = report_refusals(plan, refusals, invocation);
         json_decref(refusals);
-        return report_missing_topics(plan) ? STATUS_FAILED : status;
+        return status;
     }
     if (plan->count == 0)
         return STATUS_DONE;

@@ -152,7 +152,7 @@ static void test_what_is_lacking_goes_last(void **state)
         assert_true(definitions_run_next(run, &next));
         assert_string_equal(next.method, methods[i]);
         assert_string_equal(next.path, paths[i]);
-        assert_int_equal(next.change->step, i);
+        assert_true(i == 0 || next.change->step > next.change[-1].step);
         assert_false(definitions_run_next(run, &none));
         answer(1);
     }
