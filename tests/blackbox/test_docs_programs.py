@@ -32,7 +32,7 @@ INSERT INTO oban_jobs VALUES
 
 
 def test_migrate(machine):
-    definitions, finished, recovery, waiting = blocks("docs/migrate.md")
+    definitions, finished, recovery, copy, delete = blocks("docs/migrate.md")
     for name, text in zip(("definitions", "waiting"), blocks("docs/migrate.md", "sql")):
         (machine.home / f"{name}.sql").write_text(text)
     (machine.home / "original.sql").write_text(ORIGINAL)
@@ -46,7 +46,6 @@ def test_migrate(machine):
     _, received = machine.start("postoffice listen")
     wait_ready(machine)
     filled = {"HOST=...": "HOST=localhost", "USER=...": "USER=original", "SE=...": "SE=postgres"}
-    copy, delete = waiting.rstrip().rsplit("\n", 1)
     assert "retryable" in machine.run(replace(definitions, **filled) + finished + recovery + copy)
     wait_until(lambda: '"n"' in received(), "the waiting message arrives")
     machine.run(delete)

@@ -167,7 +167,7 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
     wait_until(lambda: data("publisher show 1")["delivered"] == 5, "one target has the first ones")
     before = data("topic show orders")
 
-    shell(f"{close}declare -p limits > shell")
+    shell(f"{close}declare -p limits old_id > shell")
     assert [send(OLD, 7)[1], send(OLD, 8, schedule_at="2100-01-01")[1]] == ["507", "507"]
     shell(restore)
     machine.start(
@@ -175,6 +175,10 @@ def test_a_topic_moves_with_all_that_it_has(machine, shell, received):
         "--listen 127.0.0.2:4000 --raft-listen 127.0.0.2:4001"
     )
     wait_healthy(machine, NEW)
+    for mistake in ("unset NEW", "NEW=$OLD", "NEW=$OLD OLD=" + NEW, "unset old_id"):
+        shell(f"(. ./shell; {mistake}\n{take_over}{delete}) || true")
+        for url in (OLD, NEW):
+            assert {"orders", "other"} <= {each["name"] for each in data(f"topic list --url {url}")}
     shell(f"touch up; . ./shell\n{take_over}{delete}")
 
     assert send(NEW, 5) == answers[-1] and send(NEW, 7)[1] == "201"
