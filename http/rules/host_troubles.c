@@ -57,7 +57,9 @@ static int compare(const void *left, const void *right)
 {
     const struct host_trouble *a = left, *b = right;
     int order = a->kind != b->kind ? (int)a->kind - (int)b->kind : strcmp(a->host, b->host);
-    return order != 0 ? order : strcmp(a->cause, b->cause);
+    if (order == 0)
+        order = strcmp(a->cause, b->cause);
+    return order != 0 ? order : strcmp(a->pause_reason, b->pause_reason);
 }
 
 static struct host_trouble *find_or_add(struct host_troubles *hosts, struct host_trouble key)
@@ -69,6 +71,7 @@ static struct host_trouble *find_or_add(struct host_troubles *hosts, struct host
     *added = key;
     added->host = troubles_print(hosts->list, "%s", key.host);
     added->cause = troubles_print(hosts->list, "%s", key.cause);
+    added->pause_reason = troubles_print(hosts->list, "%s", key.pause_reason);
     tsearch(added, &hosts->tree, compare);
     return added;
 }
@@ -83,9 +86,12 @@ void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
     if (list == NULL || kind == TROUBLE_KIND_COUNT)
         return;
     struct slice host = target_host(view->publisher.options.target, &scratch);
+    struct slice reason = arena_copy(
+        &scratch, diagnosis->cause == CAUSE_PAUSED ? view->publisher.pause_reason : slice_text(""));
     struct host_trouble *trouble = find_or_add(
         hosts, (struct host_trouble){.kind = kind,
                                      .host = (const char *)host.data,
+                                     .pause_reason = (const char *)reason.data,
                                      .cause = cause_words(view, diagnosis->cause, cause)});
     arena_close(&scratch);
     bool waits = diagnosis_holds(diagnosis);

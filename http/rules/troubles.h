@@ -28,6 +28,7 @@
     X(TROUBLE_MEMBER_DOWN, "member_down", "warning", "status")                                     \
     X(TROUBLE_MEMBER_FAULTY, "member_faulty", "warning", "status")                                 \
     X(TROUBLE_MEMBER_BEHIND, "member_behind", "warning", "status")                                 \
+    X(TROUBLE_CLOCK_AHEAD, "clock_ahead", "warning", "status")                                     \
     X(TROUBLE_DISK_LOW, "disk_low", "warning", "status")                                           \
     X(TROUBLE_KEYS_LOW, "keys_low", "warning", "status")                                           \
     X(TROUBLE_TOPIC_NEARLY_FULL, "topic_nearly_full", "warning", "topic list")                     \
@@ -74,7 +75,8 @@ struct trouble_entry {
 struct host_trouble {
     enum trouble_kind kind;
     const char *host;
-    const char *cause; /* A few words, such as "answers 500". */
+    const char *cause;        /* A few words, such as "answers 500". */
+    const char *pause_reason; /* Pauses with different reasons are different troubles. */
     uint64_t publishers;
     uint64_t messages; /* They wait or, if that is the kind, are dead or ambiguous. */
     /* The trouble of the one that has waited longest, without its count. */

@@ -2,12 +2,16 @@
  * messages are refused. */
 #include "survey.h"
 
+#include "base/clock.h"
+#include "base/json_write.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 enum {
     BEHIND_ENTRIES = 10000,           /* As in the alert PostofficeMemberBehind. */
     KEYS_REFUSAL_KEPT_MS = 60 * 1000, /* Keys expire all the time. */
+    CLOCK_AHEAD_MS = 10 * 1000,       /* The clocks of two voters may differ by this much. */
 };
 
 static void add(struct survey *survey, enum trouble_kind kind, struct trouble_entry entry)
@@ -134,6 +138,22 @@ static void check_keys(struct survey *survey)
                 .advice = advice});
 }
 
+/* The log's clock never goes back, so it stays ahead after a wrong clock is corrected. */
+static void check_clock(struct survey *survey)
+{
+    uint64_t log_ms = catalog_identity(survey->service->parts.catalog)->clock_ms;
+    char time[TIME_TEXT_SIZE];
+    if (log_ms > clock_wall_ms() + CLOCK_AHEAD_MS)
+        add(survey, TROUBLE_CLOCK_AHEAD,
+            (struct trouble_entry){
+                .text = troubles_print(survey->list,
+                                       "The cluster's time is ahead of the system clock. Messages "
+                                       "that are scheduled for %s or earlier are sent at once.",
+                                       time_text(log_ms, time)),
+                .advice = "Check the clocks of all nodes. If they are right, wait until that time, "
+                          "or reset the cluster's time by restoring a new backup."});
+}
+
 void survey_add_cluster(struct survey *survey, const struct backend_status *status)
 {
     if (limited_sees_sources(survey->role)) /* A customer does not publish. */
@@ -152,6 +172,7 @@ void survey_add_cluster(struct survey *survey, const struct backend_status *stat
         if (takes_part(member) && !(has_own_disk && member->id == status->node_id))
             survey_check_room(survey, member);
     }
+    check_clock(survey);
     bool differs = slice_is(slice_text(status->definitions.state), "differs");
     if (status->definitions.reason[0] != '\0')
         add(survey, TROUBLE_DEFINITIONS,

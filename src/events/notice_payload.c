@@ -121,10 +121,12 @@ void notice_write_payload(struct encoder *out, const struct event *event, struct
     add_cause(&text, event);
     encoder_print(&text, " (cluster %s", cluster);
     if (event->publisher_id != 0) {
+        const struct publisher_options *options =
+            &catalog_publisher(catalog, event->publisher_id)->publisher.options;
+        json_member_text_or_null(&json, "publisher_name", options->name);
         encoder_print(&text, ", target ");
         size_t begun = text.length;
-        add_origin(&text,
-                   catalog_publisher(catalog, event->publisher_id)->publisher.options.target);
+        add_origin(&text, options->target);
         json_member_text(&json, "target", slice_of(text.data + begun, text.length - begun));
     }
     encoder_u8(&text, ')');

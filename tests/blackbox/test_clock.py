@@ -285,3 +285,22 @@ def test_two_of_three_compare_their_clocks(cluster, receiver, tmp_path):
     schedule(wrong, "by both", seconds=2)
     receiver.wait_requests(2)
     assert [each.body for each in receiver.arrived()] == [b'"by the right clock"', b'"by both"']
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_cluster_whose_time_is_ahead_of_the_corrected_clock_reports_it():
+    def is_reported():
+        return "clock_ahead" in {each["kind"] for each in node.get("/api/troubles").json()["data"]}
+
+    node = make_node(1)
+    try:
+        node.start()
+        node.topic()
+        assert not is_reported()
+        node.kill()
+        node.prefix = []
+        node.start()
+        wait_until(is_reported, "the time is reported")
+    finally:
+        node.close()

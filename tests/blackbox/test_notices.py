@@ -39,9 +39,9 @@ def test_a_chat_gets_a_text_and_no_secret(new_node, receiver):
     node.post(f"/api/publishers/{chat}/test", {})
     assert "a test" in wait_notice(receiver, "test")["text"]
     node.topic("orders")
-    paused = node.publisher("http://me:hidden@127.0.0.1:1/hidden?hidden")["id"]
+    paused = node.publisher("http://me:hidden@127.0.0.1:1/hidden?hidden", name="crm")["id"]
     node.post(f"/api/publishers/{paused}/pause", {"reason": "<!channel>"})
-    notice = wait_notice(receiver, "publisher.paused", cluster="shop")
+    notice = wait_notice(receiver, "publisher.paused", cluster="shop", publisher_name="crm")
     assert notice["text"].endswith("was paused. (cluster shop, target http://127.0.0.1:1)")
     assert "hidden" not in json.dumps(notice)
 

@@ -2137,7 +2137,7 @@ export interface components {
          * @description Later versions may add kinds.
          * @enum {unknown}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {unknown}
@@ -2166,7 +2166,7 @@ export interface components {
             /** @description A command for that step. */
             command: string | null;
         };
-        /** @description The publishers of one host that have the same problem for the same cause. The fields from `publisher` on describe the one that has waited longest. */
+        /** @description The publishers of one host that have the same problem for the same cause. Paused publishers are also grouped by the reason of their pause. The fields from `publisher` on describe the one that has waited longest. */
         HostTrouble: {
             kind: components["schemas"]["TroubleKind"];
             severity: components["schemas"]["Severity"];
