@@ -400,7 +400,8 @@ def test_a_change_is_told_briefly(node):
         (
             ["topic", "create", "orders", "--origin-host=x"],
             "topic orders is created\n  with origin_host x\n"
-            "  `postoffice publisher create --topic orders --target URL' subscribes to it",
+            "  `postoffice publisher create --topic orders --target URL' delivers the topic's "
+            "messages to a URL",
         ),
         (
             ["topic", "change", "orders", "--indexed-field=/a", "--retention-seconds=60"],
@@ -411,7 +412,7 @@ def test_a_change_is_told_briefly(node):
              "--max-attempts=100", "--bearer-token=hidden", f"--secret=whsec_{'A' * 32}"],
             f"publisher 1 is created: orders to {target}\n"
             "  with ordering key, secret ***, bearer_token ***\n"
-            "  `postoffice publisher test 1' tries the target",
+            "  `postoffice publisher test 1' sends a test request to the target",
         ),
         (
             ["publisher", "change", "1", "--max-in-flight=3", "--filter="],
@@ -421,7 +422,7 @@ def test_a_change_is_told_briefly(node):
             ["publisher", "change", "1", f"--secret=whsec_{'B' * 32}"],
             "publisher 1 is changed: secret ***",
         ),
-        (["publisher", "pause", "1"], "publisher 1 is paused; 0 messages wait for it"),
+        (["publisher", "pause", "1"], "publisher 1 is paused; 0 messages are waiting"),
         (["publisher", "resume", "1"], "publisher 1 is resumed: its state is active"),
     ]
     for arguments, line in told:

@@ -244,7 +244,7 @@ def test_only_what_was_confirmed_is_discarded(node, receiver):
     publisher = node.publisher(receiver.url, active=False)["id"]
     node.publish_many(range(3))
     terminal = Terminal("publisher", "discard", publisher, f"--url={node.url}", answer=False)
-    terminal.wait_for(lambda text: "Discard them?" in text, "the question")
+    terminal.wait_for(lambda text: "Discard these" in text, "the question")
     node.publish_many(range(2))
     terminal.type("y")
     assert terminal.end() == 0, terminal.text()
@@ -262,12 +262,12 @@ def test_it_asks_again_if_older_messages_have_come_to_match(node, receiver):
     terminal = Terminal(
         "publisher", "discard", publisher, "--state=dead", f"--url={node.url}", answer=False
     )
-    terminal.wait_for(lambda text: "Discard them?" in text, "the question")
+    terminal.wait_for(lambda text: "Discard these" in text, "the question")
     receiver.behaviour = fail(422)
     node.post(f"/api/publishers/{publisher}/replay", {"from": first, "to": first})
     wait_until(lambda: counts(node, publisher).get("dead") == 2, "the older one is dead, too")
     terminal.type("y")
-    terminal.wait_for(lambda text: text.count("Discard them?") == 2, "a second question")
+    terminal.wait_for(lambda text: text.count("Discard these") == 2, "a second question")
     terminal.type("n")
     assert terminal.end() == 1 and "2 undelivered" in terminal.text()
     assert counts(node, publisher)["dead"] == 2

@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import re
+import shlex
 
 import pytest
 
@@ -118,9 +119,9 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
 
     wait_until(lambda: groups() == wanted, "the three are grouped")
     lines = on_terminal(node, "status").splitlines()
-    assert lines[0] == "production: 1 of 1 node is up and takes messages."
+    assert lines[0] == "production: 1 of 1 node is up and accepts messages."
     for line, (host, cause, count) in zip(lines[2:], wanted):
-        assert re.match(rf"  {host} +{cause} +{count} publishers, {count} ", line), lines
+        assert re.match(rf"  {host} +{cause.replace('answers', 'returns')} +{count} publishers, {count} ", line), lines
     assert f'publisher_info{{publisher="1",topic="orders",host="{hosts[0]}"' in scrape(node)
 
     def paused():
@@ -144,3 +145,61 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
     good(run_at(node, "replay", "start", f"--host={hosts[2]}", "--state=dead"))
     crm.wait_requests(20)
     assert len(well.wait_requests(35)) == 35
+
+
+def test_a_terminal_gets_names_and_the_manuals_words_and_a_pipe_neither(node, new_receiver):
+    node.publisher(new_receiver(fail(422, body=b"no address")).url, name="crm", dead_statuses=[422])
+    node.publish(1)
+    wait_until(lambda: listed(node)["hosts"], "the message is dead")
+    good(run_at(node, "replay", "start", "1", "--state=delivered"))
+    for command in (
+        "status", "message show 1", "explain 1", "explain 1 -p 1", "history", "audit",
+        "replay list", "replay show 1", "search",
+    ):
+        shown = on_terminal(node, *command.split(), columns=200)
+        assert re.search(r"1 \(crm\)|crm:dead", shown) and "given up" not in shown, shown
+        assert "crm" not in good(run_at(node, *command.split()))
+    for command in ("status", "explain 1"):
+        assert "(no address)" in on_terminal(node, *command.split(), columns=400)
+        assert "was given up" in good(run_at(node, *command.split()))
+    assert "--publisher crm'" in on_terminal(node, "status")
+
+
+@pytest.mark.parametrize("name, words", [("crm", "belongs to publisher 1"), ("a b", "is invalid")])
+def test_create_asks_on_a_terminal_before_it_drops_a_name(node, name, words):
+    def typed(path, name, answer):
+        flags = ("-torders", "--paused", f"--target=https://crm.example/{path}", f"--name={name}")
+        return on_terminal(node, "publisher", "create", *flags, answer=answer)
+
+    assert "is created" in typed("a", "crm", "n") and "already exists" in typed("a", "crm", "n")
+    for answer, names in (("n", ["crm"]), ("y", ["crm", None])):
+        assert words in typed("b", name, answer)
+        assert [each["name"] for each in node.get("/api/publishers").json()["data"]] == names
+
+
+def test_the_hint_for_a_pause_resumes_no_publisher_with_another_reason(node, receiver):
+    def paused():
+        rows = node.get("/api/publishers?state=paused").json()["data"]
+        return {each["state_reason"] for each in rows}
+
+    for path, reason in enumerate(2 * ["deploy", "wrong $prices, do not send", "it's", None]):
+        identity = node.publisher(f"{receiver.url}/{path}")["id"]
+        node.post(f"/api/publishers/{identity}/pause", {"reason": reason})
+    node.publish(1)
+    wait_until(lambda: [one["publishers"] for one in listed(node)["hosts"]] == [2] * 4, "4 groups")
+    status = on_terminal(node, "status", columns=400)
+    for reason, hint in re.findall(r": paused(?: \((.*)\))?\. .*\n +\(`postoffice (.*)'\)", status):
+        before = paused()
+        good(run_at(node, *shlex.split(hint)))
+        assert before - paused() <= {reason}
+    assert paused() == {"it's"}
+    assert "earlier pause: it's" in on_terminal(node, "publisher", "pause", "3", "--reason=deploy")
+
+
+def test_a_replay_that_a_cancel_cannot_stop_says_so_before_it_asks(node):
+    create(node, "a", "crm")
+    node.publish(1)
+    good(run_at(node, "publisher", "discard", "crm"))
+    for whose in ("crm", "--host=crm.example"):
+        told = on_terminal(node, "replay", "start", whose, "--state=discarded", answer="n")
+        assert told.index("may not stop") < told.index("[y/N]")

@@ -104,7 +104,7 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
     said = on_terminal(node, "replay", "cancel", "2")
     node.wait_backlog(1, 30)
     assert ("cancelled: 0 were sent" if queued else "done: 0 delivered") in said
-    assert ("5 return to their former state, unless" in said) == bool(queued)
+    assert ("5 messages will not be sent again, unless" in said) == bool(queued)
     warning = "30 discarded messages went back into the backlog"
     assert warning in said and "postoffice publisher pause 1" in said
     assert warning in on_terminal(node, "replay", "watch", "2")

@@ -1,6 +1,7 @@
 /* Fetches lists of any length page by page, so that only one page is in memory. */
 #include "client.h"
 #include "path.h"
+#include "publisher_label.h"
 #include "src/cli/term/terminal.h"
 
 #include <stdio.h>
@@ -103,6 +104,14 @@ bool client_each_row(struct client *client, const struct invocation *invocation,
     return good;
 }
 
+static void print_rows(struct walk *walk, const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        for (const struct grid_column *column = walk->grid.columns; column->title != NULL; column++)
+            publisher_label_member(walk->invocation, json_array_get(rows, i), column->member);
+    grid_rows(&walk->grid, rows);
+}
+
 static bool take_page(struct walk *walk, const char *base)
 {
     json_t *page = fetch_page(walk, base);
@@ -111,7 +120,7 @@ static bool take_page(struct walk *walk, const char *base)
     walk->shown += count;
     walk->left -= count < walk->left ? count : walk->left;
     if (!walk->prints_json && count > 0)
-        grid_rows(&walk->grid, rows);
+        print_rows(walk, rows);
     bool good = page != NULL && take_cursor(walk, page);
     json_decref(page);
     return good;

@@ -2,6 +2,7 @@
 #include "advice.h"
 #include "client.h"
 #include "src/cli/term/terminal.h"
+#include "src/cli/term/wording.h"
 
 #include <stdio.h>
 
@@ -142,17 +143,25 @@ void client_report(const struct client *client, const struct invocation *invocat
     advise_on_answer(invocation, answer);
 }
 
+static void print_warning(const char *text)
+{
+    struct encoder line = {0};
+    wording_add(&line, slice_text(text));
+    print_line("postoffice: warning: ", encoder_text(&line), "");
+    encoder_close(&line);
+}
+
 void client_warn(const struct invocation *invocation, const struct answer *answer)
 {
     size_t i;
     json_t *warning;
     if (answer->warning != NULL)
-        print_line("postoffice: warning: ", answer->warning, "");
+        print_warning(answer->warning);
     json_array_foreach(json_object_get(answer->json, "warnings"), i, warning)
     {
         struct encoder line = {0};
         add_error(&line, warning, invocation);
-        print_line("postoffice: warning: ", encoder_text(&line), "");
+        print_warning(encoder_text(&line));
         encoder_close(&line);
     }
 }

@@ -96,8 +96,8 @@ static bool confirm_removal(const struct invocation *invocation)
     {
         if (json_count_of(member, "id") == id)
             agreed =
-                outcome_confirm("Remove node %lld (%s, %s)? That leaves %zu of %zu members, and it "
-                                "must rejoin to take part again.",
+                outcome_confirm("Remove node %lld (%s, %s)? That leaves %zu of %zu members, and "
+                                "the node must join again to become a member.",
                                 id, json_text_of(member, "raft"), json_text_of(member, "state"),
                                 json_array_size(all) - 1, json_array_size(all));
     }
@@ -139,7 +139,7 @@ static const struct subcommand command_remove = {
 static void show_transferred(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    outcome_print(data, "node %lld leads", json_count_of(data, "leader"));
+    outcome_print(data, "node %lld is now the leader", json_count_of(data, "leader"));
 }
 
 static int transfer(struct invocation *invocation)

@@ -3,7 +3,9 @@
 #include "src/cli/client/client.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
+#include "src/cli/term/wording.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +34,7 @@ static struct slice member_of(struct slice object, const char *wanted)
 }
 
 static const struct grid_column delivery_columns[] = {
-    {"PUBLISHER", "publisher", VALUE_WORD, 0},
+    {"PUBLISHER", "publisher", VALUE_NAME, 0},
     {"STATE", "state", VALUE_STATE, 0},
     {"ATTEMPTS", "attempts", VALUE_NUMBER, 3},
     {"PROCESSED (UTC)", "processed_at", VALUE_TIME, 2},
@@ -52,11 +54,18 @@ static const struct grid_column attempt_columns[] = {
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
-/* Prints the text as one line, or wrapped on a terminal. */
-static void print_text(const json_t *text)
+/* Prints the explanation's text as one line, or wrapped on a terminal. What a user or a target wrote
+ * begins with a parenthesis or a quote, and is not reworded. */
+static void print_reason(const char *subject, const json_t *explanation)
 {
-    struct encoder escaped = {0}, lines = {0};
-    value_format(&escaped, VALUE_TEXT, text);
+    const char *text = json_text_of(explanation, "text");
+    size_t own = strcspn(text, "(\"");
+    struct encoder whole = {0}, escaped = {0}, lines = {0};
+    encoder_print(&whole, "%s", subject);
+    wording_add(&whole, slice_of(text, own));
+    encoder_bytes(&whole, slice_text(text + own));
+    terminal_escape(&escaped, encoder_slice(&whole));
+    encoder_close(&whole);
     terminal_wrap(&lines, encoder_slice(&escaped), 0, 0);
     fputs(encoder_text(&lines), stdout);
     encoder_close(&lines);
@@ -98,13 +107,14 @@ static void show_other_targets(const json_t *delivery, const json_t *history)
     }
 }
 
-static void show_delivery(const json_t *delivery, bool with_headers)
+static void show_delivery(const struct invocation *invocation, const json_t *delivery,
+                          bool with_headers)
 {
     const json_t *explanation = json_object_get(delivery, "explanation");
     const json_t *history = json_object_get(delivery, "history");
-    printf("\npublisher %lld\n", json_count_of(delivery, "publisher"));
+    printf("\npublisher %s\n", publisher_label(invocation, json_count_of(delivery, "publisher")));
     if (json_is_object(explanation))
-        print_text(json_object_get(explanation, "text"));
+        print_reason("", explanation);
     if (json_array_size(history) > 0)
         grid_print(attempt_columns, history);
     show_other_targets(delivery, history);
@@ -116,18 +126,22 @@ static void show_delivery(const json_t *delivery, bool with_headers)
     }
 }
 
-static void show_deliveries(const json_t *deliveries, bool with_headers)
+static void show_deliveries(const struct invocation *invocation, const json_t *deliveries,
+                            bool with_headers)
 {
     size_t i;
     json_t *delivery;
     if (json_array_size(deliveries) == 0)
         return;
     putchar('\n');
-    grid_print(delivery_columns, deliveries);
-    json_array_foreach(deliveries, i, delivery) show_delivery(delivery, with_headers);
+    json_t *rows = json_deep_copy(deliveries);
+    json_array_foreach(rows, i, delivery) publisher_label_member(invocation, delivery, "publisher");
+    grid_print(delivery_columns, rows);
+    json_decref(rows);
+    json_array_foreach(deliveries, i, delivery) show_delivery(invocation, delivery, with_headers);
 }
 
-static void print_message(struct slice body, bool with_headers)
+static void print_message(const struct invocation *invocation, struct slice body, bool with_headers)
 {
     static const char *const skipped[] = {"payload", "deliveries", NULL};
     struct slice payload = member_of(member_of(body, "data"), "payload");
@@ -138,23 +152,23 @@ static void print_message(struct slice body, bool with_headers)
     terminal_escape_json(&escaped, payload);
     printf("\n%s\n", encoder_text(&escaped));
     encoder_close(&escaped);
-    show_deliveries(json_object_get(data, "deliveries"), with_headers);
+    show_deliveries(invocation, json_object_get(data, "deliveries"), with_headers);
     json_decref(answer);
 }
 
-static void show_message(struct slice body)
+static void show_message(const struct invocation *invocation, struct slice body)
 {
-    print_message(body, false);
+    print_message(invocation, body, false);
 }
 
-static void show_with_headers(struct slice body)
+static void show_with_headers(const struct invocation *invocation, struct slice body)
 {
-    print_message(body, true);
+    print_message(invocation, body, true);
 }
 
 /* Like client_ask(), but `show_body` gets the raw body, so that the payload is shown unchanged. */
 static int ask(struct invocation *invocation, const char *method, const char *after,
-               void (*show_body)(struct slice body))
+               void (*show_body)(const struct invocation *invocation, struct slice body))
 {
     struct encoder path = path_of(invocation, after);
     struct client *client = client_new(invocation);
@@ -169,7 +183,7 @@ static int ask(struct invocation *invocation, const char *method, const char *af
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else
-        show_body(answer.body);
+        show_body(invocation, answer.body);
     client_free(client);
     free(text);
     json_decref(body);
@@ -205,13 +219,13 @@ static const struct subcommand command_show = {
 /* ---- retry, discard ---- */
 
 /* Prints one line on a terminal. Scripts get the output of `show'. */
-static void show_discarded(struct slice body)
+static void show_discarded(const struct invocation *invocation, struct slice body)
 {
     struct slice id = member_of(member_of(body, "data"), "id");
     if (terminal_is_output())
         printf("message %.*s is discarded\n", (int)id.length, (const char *)id.data);
     else
-        show_message(body);
+        show_message(invocation, body);
 }
 
 /* The answer to a retry has all deliveries, and a fast one may have ended again by then. */
@@ -223,7 +237,8 @@ static bool was_retried(const json_t *before, const json_t *after)
             json_count_of(before, "attempts") != json_count_of(after, "attempts"));
 }
 
-static void print_retried(const json_t *before, const json_t *after, long long named)
+static void print_retried(const struct invocation *invocation, const json_t *before,
+                          const json_t *after, long long named)
 {
     const json_t *old, *new;
     size_t i, k, count = 0;
@@ -234,12 +249,13 @@ static void print_retried(const json_t *before, const json_t *after, long long n
         json_array_foreach(json_object_get(before, "deliveries"), k, old) retried |=
             named == 0 && json_count_of(old, "publisher") == id && was_retried(old, new);
         if (retried)
-            outcome_print(NULL, "message %lld is sent again to %s (publisher %lld)",
-                          json_count_of(after, "id"), json_text_of(new, "target"), id);
+            outcome_print(NULL, "message %lld is being sent again to %s by publisher %s",
+                          json_count_of(after, "id"), json_text_of(new, "target"),
+                          publisher_label(invocation, id));
         count += retried;
     }
     if (count == 0)
-        outcome_print(NULL, "message %lld is sent again", json_count_of(after, "id"));
+        outcome_print(NULL, "message %lld is being sent again", json_count_of(after, "id"));
 }
 
 static int retry(struct invocation *invocation)
@@ -255,7 +271,7 @@ static int retry(struct invocation *invocation)
     encoder_print(&path, "/retry");
     answer = client_post(client, encoder_text(&path), body);
     if (answer.status == 200)
-        print_retried(before, json_object_get(answer.json, "data"),
+        print_retried(invocation, before, json_object_get(answer.json, "data"),
                       json_count_of(body, "publisher"));
     else
         client_report(client, invocation, &answer);
@@ -324,33 +340,40 @@ const struct subcommand command_message = {
 /* ---- explain ---- */
 
 /* Prints the message's own reason, then what holds up its publisher and what helps. */
-static void print_explanation(const json_t *explanation)
+static void print_explanation(const struct invocation *invocation, const char *subject,
+                              const json_t *explanation)
 {
-    const json_t *diagnosis = json_object_get(explanation, "diagnosis");
-    struct encoder line = {0};
-    print_text(json_object_get(explanation, "text"));
+    json_t *diagnosis = json_object_get(explanation, "diagnosis");
+    struct encoder line = {0}, lines = {0};
+    print_reason(subject, explanation);
     if (!json_is_object(diagnosis))
         return;
-    json_t *text =
-        json_sprintf("%s %s (`%s')", json_text_of(diagnosis, "text"),
-                     json_text_of(diagnosis, "advice"), json_text_of(diagnosis, "command"));
-    value_format(&line, VALUE_TEXT, text);
-    printf("  %s\n", encoder_text(&line));
-    json_decref(text);
+    publisher_label_diagnosis(invocation, diagnosis);
+    value_format(&line, VALUE_TEXT, json_object_get(diagnosis, "text"));
+    encoder_u8(&line, ' ');
+    value_format(&line, VALUE_TEXT, json_object_get(diagnosis, "advice"));
+    if (terminal_is_output()) /* The command gets its own line, so that it can be copied. */
+        terminal_wrap(&lines, encoder_slice(&line), 2, 2);
+    else
+        encoder_print(&lines, "  %s", encoder_text(&line));
+    encoder_print(&lines, terminal_is_output() ? "  (`" : " (`");
+    value_format(&lines, VALUE_TEXT, json_object_get(diagnosis, "command"));
+    printf("%s')\n", encoder_text(&lines));
+    encoder_close(&lines);
     encoder_close(&line);
 }
 
 static void show_explanation(const struct invocation *invocation, const json_t *data)
 {
     static const char *const skipped[] = {"text", "diagnosis", NULL};
-    (void)invocation;
-    print_explanation(data);
+    print_explanation(invocation, "", data);
+    publisher_label_member(invocation, (json_t *)data, "publisher");
     putchar('\n');
     details_print(data, skipped);
 }
 
 /* Prints that for each publisher. */
-static void show_explanations(struct slice body)
+static void show_explanations(const struct invocation *invocation, struct slice body)
 {
     json_t *answer = json_tree_read(body, false, NULL);
     const json_t *deliveries = json_object_get(json_object_get(answer, "data"), "deliveries");
@@ -360,8 +383,12 @@ static void show_explanations(struct slice body)
         puts("No publisher delivers this message.");
     json_array_foreach(deliveries, i, delivery)
     {
-        printf("publisher %lld: ", json_count_of(delivery, "publisher"));
-        print_explanation(json_object_get(delivery, "explanation"));
+        struct encoder subject = {0};
+        encoder_print(&subject, "publisher %s: ",
+                      publisher_label(invocation, json_count_of(delivery, "publisher")));
+        print_explanation(invocation, encoder_text(&subject),
+                          json_object_get(delivery, "explanation"));
+        encoder_close(&subject);
     }
     json_decref(answer);
 }

@@ -5,9 +5,11 @@
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
 #include "src/cli/client/publisher_id.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 const char list_publishers_command[] = "postoffice publisher list";
 
@@ -17,6 +19,14 @@ struct encoder publisher_path(const struct invocation *invocation, const char *a
     path_add(&path, "/api/publishers/", publisher_id_of(invocation, argument_at(invocation, 0)),
              after);
     return path;
+}
+
+const char *publisher_argument_label(const struct invocation *invocation)
+{
+    const char *argument = argument_at(invocation, 0);
+    if (!terminal_is_output())
+        return argument;
+    return publisher_label(invocation, strtoll(publisher_id_of(invocation, argument), NULL, 10));
 }
 
 /* ---- list, show ---- */

@@ -10,6 +10,8 @@ extern const char list_publishers_command[];
 
 /* Returns /api/publishers/ID followed by `after`, which may be NULL. */
 struct encoder publisher_path(const struct invocation *invocation, const char *after);
+/* Returns the argument, and on a terminal both id and name. */
+const char *publisher_argument_label(const struct invocation *invocation);
 /* publisher_host.c. The flag --host, in place of the argument. */
 extern const struct flag host_flag[];
 /* Returns whether --host is given. Exits with a usage error unless either it or the argument is. */

@@ -28,10 +28,11 @@ static enum verdict ask(const struct invocation *invocation, struct client *clie
         unsigned kinds = plan_count_losses(publisher, &counts);
         bool is_new = (kinds & ~agreed) != 0;
         bool refused =
-            is_new && !outcome_confirm("Publisher %s (%s to %s) has messages that were not "
-                                       "delivered: %s. Delete it with them?",
-                                       argument_at(invocation, 0), json_text_of(publisher, "topic"),
-                                       json_text_of(publisher, "target"), encoder_text(&counts));
+            is_new &&
+            !outcome_confirm("Publisher %s, from %s to %s, has messages that were not "
+                             "delivered: %s. Delete the publisher anyway?",
+                             publisher_argument_label(invocation), json_text_of(publisher, "topic"),
+                             json_text_of(publisher, "target"), encoder_text(&counts));
         encoder_close(&counts);
         if (refused)
             return KEEP;

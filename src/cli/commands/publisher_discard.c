@@ -45,9 +45,9 @@ int discard_ask(const struct invocation *invocation, struct client *client, cons
         if (json_is_integer(json_object_get(data, "last_id")))
             json_object_set(body, "to", json_object_get(data, "last_id"));
         fprintf(stderr, "%s%lld undelivered messages of publisher %s match%s\n",
-                complete ? "" : "at least ", count, argument_at(invocation, 0),
+                complete ? "" : "at least ", count, publisher_argument_label(invocation),
                 agreed < 0 ? "" : " now");
-        if (!outcome_confirm("Discard them? They are never sent.")) {
+        if (!outcome_confirm("Discard these messages without delivering them?")) {
             fputs("nothing was discarded\n", stderr);
             return STATUS_FAILED;
         }

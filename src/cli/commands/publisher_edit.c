@@ -3,9 +3,13 @@
 #include "src/cli/client/creation.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
+#include "src/definitions/definitions.h"
+#include "storage/model/publisher_name.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 /* ---- create ---- */
@@ -25,6 +29,7 @@ static void tell_options(const json_t *data)
 {
     struct encoder text = {0};
     json_t *changed = publisher_changed_options(data);
+    json_object_del(changed, "name"); /* The line before has it. */
     outcome_members(changed, data, &text);
     if (text.length > 0)
         outcome_hint("with %s", encoder_text(&text));
@@ -34,13 +39,14 @@ static void tell_options(const json_t *data)
 
 static void show_created(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %lld is created%s: %s to %s", json_count_of(data, "id"),
+    outcome_print(data, "publisher %s is created%s: %s to %s",
+                  publisher_label(invocation, json_count_of(data, "id")),
                   flag_given(invocation, "paused") ? ", paused" : "", json_text_of(data, "topic"),
                   json_text_of(data, "target"));
     tell_options(data);
     outcome_hint(flag_given(invocation, "paused")
                      ? "`postoffice publisher resume %lld' starts its deliveries"
-                     : "`postoffice publisher test %lld' tries the target",
+                     : "`postoffice publisher test %lld' sends a test request to the target",
                  json_count_of(data, "id"));
     (void)output_flush();
     warn_of_older(data);
@@ -53,9 +59,71 @@ static void show_created(const struct invocation *invocation, const json_t *data
 
 static void show_found(const struct invocation *invocation, const json_t *data)
 {
-    (void)invocation;
-    outcome_print(data, "publisher %lld already exists: %s to %s", json_count_of(data, "id"),
+    outcome_print(data, "publisher %s already exists: %s to %s",
+                  publisher_label(invocation, json_count_of(data, "id")),
                   json_text_of(data, "topic"), json_text_of(data, "target"));
+}
+
+struct name_search {
+    const json_t *body;
+    bool is_customers; /* Then the name is unique only in the topic. */
+    json_t *holder;
+};
+
+static bool find_holder(void *context, const json_t *row)
+{
+    struct name_search *search = context;
+    bool same_topic =
+        json_equal(json_object_get(row, "topic"), json_object_get(search->body, "topic"));
+    if (definition_is_named_in_topic(row) == search->is_customers &&
+        (same_topic || !search->is_customers))
+        search->holder = json_incref((json_t *)row);
+    return search->holder == NULL;
+}
+
+/* Returns the publisher that has the name, or NULL. The caller releases it. */
+static json_t *holder_of_name(const struct invocation *invocation, const json_t *body)
+{
+    struct client *client = client_new(invocation);
+    struct encoder path = {0};
+    struct answer session = client_call(
+        client,
+        &(struct client_request){.method = "GET", .path = "/api/session", .any_body = true});
+    struct name_search search = {.body = body,
+                                 .is_customers =
+                                     definition_is_named_in_topic(body) ||
+                                     strcmp(json_text_of(session.json, "role"), "subscribe") == 0};
+    path_add(&path, "/api/publishers?name=", json_text_of(body, "name"), NULL);
+    (void)client_each_row(client, NULL, encoder_text(&path), find_holder, &search);
+    encoder_close(&path);
+    client_free(client);
+    return search.holder;
+}
+
+/* Asks if the node would create the publisher without the name. */
+static bool confirm_name(const struct invocation *invocation, const json_t *body)
+{
+    const char *name = json_string_value(json_object_get(body, "name"));
+    if (name == NULL || name[0] == '\0')
+        return true;
+    if (!publisher_name_is_valid(slice_text(name)))
+        return outcome_confirm("The name is invalid. Use up to 128 letters, digits, dots, hyphens "
+                               "and underscores, begin with a letter or digit, and do not use just "
+                               "a number. Create the publisher without a name?");
+    json_t *holder = holder_of_name(invocation, body);
+    char *own = definition_key_publisher(body), *other = definition_key_publisher(holder);
+    /* The same target makes no second publisher. */
+    bool agreed =
+        holder == NULL || strcmp(own, other) == 0 ||
+        outcome_confirm(
+            "The name %s belongs to publisher %lld, from %s to %s. `postoffice publisher change' "
+            "can give that publisher a new target. Create a second publisher, without a name?",
+            name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
+            json_text_of(holder, "target"));
+    free(own);
+    free(other);
+    json_decref(holder);
+    return agreed;
 }
 
 static int create(struct invocation *invocation)
@@ -66,6 +134,11 @@ static int create(struct invocation *invocation)
     if (json_object_get(body, "type") == NULL)
         json_object_set_new(body, "type", json_string("http"));
     json_object_set_new(body, "active", json_boolean(!flag_given(invocation, "paused")));
+    if (outcome_is_interactive() && !confirm_name(invocation, body)) {
+        fputs("nothing was created\n", stderr);
+        json_decref(body);
+        return STATUS_FAILED;
+    }
     path_add(&existing, "/api/publishers", NULL, NULL);
     path_query(&existing, "topic", json_text_of(body, "topic"));
     /* Proxies log queries. */
@@ -132,7 +205,7 @@ static void show_changed(const struct invocation *invocation, const json_t *data
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
-    outcome_print(data, "publisher %s is changed: %s", argument_at(invocation, 0),
+    outcome_print(data, "publisher %s is changed: %s", publisher_argument_label(invocation),
                   encoder_text(&changes));
     encoder_close(&changes);
 }

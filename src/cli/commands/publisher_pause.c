@@ -76,8 +76,25 @@ static int act_on_many(const struct invocation *invocation, bool pauses)
 
 static void show_paused(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is paused; %lld messages wait for it",
-                  argument_at(invocation, 0), json_count_of(data, "backlog"));
+    outcome_print(data, "publisher %s is paused; %lld %s waiting",
+                  publisher_argument_label(invocation), json_count_of(data, "backlog"),
+                  json_count_of(data, "backlog") == 1 ? "message is" : "messages are");
+}
+
+static void warn_of_earlier_reason(const struct invocation *invocation)
+{
+    struct encoder path = publisher_path(invocation, NULL), reason = {0};
+    struct client *client = client_new(invocation);
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(&path)});
+    const json_t *earlier = json_below(answer.json, "data.state_reason");
+    value_format(&reason, VALUE_TEXT, earlier);
+    if (json_is_false(json_below(answer.json, "data.active")) && json_string_length(earlier) > 0)
+        fprintf(stderr, "warning: this replaces the reason of an earlier pause: %s\n",
+                encoder_text(&reason));
+    client_free(client);
+    encoder_close(&reason);
+    encoder_close(&path);
 }
 
 static int pause_it(struct invocation *invocation)
@@ -85,6 +102,8 @@ static int pause_it(struct invocation *invocation)
     if (publisher_host_is_given(invocation))
         return act_on_many(invocation, true);
     struct encoder path = publisher_path(invocation, "/pause");
+    if (terminal_is_output() && slice_text(flag_text(invocation, "reason")).length > 0)
+        warn_of_earlier_reason(invocation);
     return client_ask(invocation, "POST", &path, flag_body(invocation), show_paused);
 }
 
@@ -114,8 +133,8 @@ const struct subcommand command_publisher_pause = {
 
 static void show_resumed(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is resumed: its state is %s", argument_at(invocation, 0),
-                  json_text_of(data, "state"));
+    outcome_print(data, "publisher %s is resumed: its state is %s",
+                  publisher_argument_label(invocation), json_text_of(data, "state"));
 }
 
 static int run(struct invocation *invocation)

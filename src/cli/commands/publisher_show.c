@@ -1,5 +1,6 @@
 /* Prints a publisher for a person: in groups, and without what is empty or a default. */
 #include "publisher.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/grid.h"
 #include "src/cli/term/terminal.h"
 #include "storage/model/options.h"
@@ -100,7 +101,7 @@ static void print_groups(const json_t *publisher)
 
 void publisher_show(const struct invocation *invocation, const json_t *data)
 {
-    (void)invocation;
+    publisher_label_diagnosis(invocation, json_object_get(data, "diagnosis"));
     if (terminal_is_output() && json_is_object(data))
         print_groups(data);
     else

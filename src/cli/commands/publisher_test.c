@@ -11,6 +11,10 @@ static void report_failure(const struct invocation *invocation, const json_t *te
 {
     long long status = json_count_of(test, "status");
     struct encoder reason = {0};
+    if (terminal_is_output()) { /* The line before has the reason. */
+        fputs("postoffice: the test failed; the target's own log may say why\n", stderr);
+        return;
+    }
     terminal_escape(&reason, slice_text(json_text_of(test, "class")));
     if (status != 0)
         encoder_print(&reason, ", the target answered %lld", status);
@@ -29,7 +33,7 @@ static void print_line(const json_t *publisher, const json_t *test)
     if (json_count_of(test, "status") != 0)
         encoder_print(&line, "%lld from ", json_count_of(test, "status"));
     else
-        encoder_print(&line, "no answer from ");
+        encoder_print(&line, "no response from ");
     value_format(&line, VALUE_TARGET, host != NULL ? host : json_object_get(publisher, "target"));
     encoder_print(&line, " in %lld ms", json_count_of(test, "duration_ms"));
     if (json_string_length(response) > 0) {

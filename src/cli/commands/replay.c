@@ -4,7 +4,7 @@
 #include "src/cli/client/client.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
-#include "src/cli/term/terminal.h"
+#include "src/cli/client/publisher_label.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static struct encoder path_of(const char *identity)
 
 static void show_replay(const struct invocation *invocation, const json_t *data)
 {
-    (void)invocation;
+    publisher_label_member(invocation, (json_t *)data, "publisher");
     details_print(data, NULL);
 }
 
@@ -27,9 +27,9 @@ static void show_replay(const struct invocation *invocation, const json_t *data)
 static const struct grid_column columns[] = {
     {"ID", "id", VALUE_WORD, 0},
     {"STARTED (UTC)", "started_at", VALUE_TIME, 2},
-    {"PUBLISHER", "publisher", VALUE_WORD, 0},
+    {"PUBLISHER", "publisher", VALUE_NAME, 0},
     {"TOPIC", "topic", VALUE_NAME, 1},
-    {"ACTION", "action", VALUE_WORD, 4},
+    {"ACTION", "action", VALUE_WORD, 0},
     {"STATE", "state", VALUE_STATE, 0},
     {"MATCHED", "matched", VALUE_NUMBER, 0},
     {"DONE", "done", VALUE_NUMBER, 0},
@@ -119,6 +119,8 @@ static void show_end(const json_t *data)
         if (i < 2 || json_count_of(data, results[i]) > 0)
             encoder_print(&counts, "%s%lld %s", i > 0 ? ", " : "", json_count_of(data, results[i]),
                           results[i]);
+    if (count_put_back(data) > 0)
+        encoder_print(&counts, ", %lld put back into the backlog", count_put_back(data));
     outcome_print(data, "replay %lld is %s: %s", json_count_of(data, "id"),
                   json_text_of(data, "state"), encoder_text(&counts));
     encoder_close(&counts);
@@ -159,8 +161,8 @@ static void show_stopped(const json_t *data)
     outcome_print(data, "replay %lld is cancelled: %lld were sent so far", id,
                   done - count_put_back(data) - json_count_of(data, "discarded"));
     if (left > 0)
-        outcome_hint("%lld return to their former state, unless they are in flight or were queued "
-                     "before the upgrade to feature level 7",
+        outcome_hint("the other %lld messages will not be sent again, unless they are already "
+                     "being sent or were queued before the upgrade to 0.6.0",
                      left);
     warn_of_backlog(data);
 }

@@ -4,6 +4,7 @@
 #include "replay.h"
 #include "search.h"
 #include "src/cli/client/outcome.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 
 #include <stdio.h>
@@ -62,6 +63,14 @@ static void warn_of_filter(const json_t *data)
                 "warning: the publisher's filter excludes %lld of the messages; --apply-filter "
                 "leaves them out\n",
                 json_count_of(data, "outside_filter"));
+}
+
+static void warn_of_discarded(const json_t *data)
+{
+    if (json_count_of(json_object_get(data, "states"), "discarded") > 0)
+        fputs("warning: cancelling this replay may not stop the discarded messages\n"
+              "  Discarded messages that were never sent can go straight back into the backlog.\n",
+              stderr);
 }
 
 static void show_started(const struct invocation *invocation, const json_t *data)
@@ -129,9 +138,15 @@ static int confirm(const struct invocation *invocation, const json_t *sum, const
     struct encoder counted = {0}, by = {0};
     if (!may_match(sum)) {
         fputs("there are no such messages to send again\n", stderr);
+        if (terminal_is_output())
+            fputs("  A replay skips messages that are still waiting, also those that another "
+                  "replay has queued.\n",
+                  stderr);
         return flag_given(invocation, "json") ? STATUS_CONTINUE : STATUS_DONE;
     }
     add_count(&counted, sum);
+    if (asks(invocation))
+        warn_of_discarded(sum);
     if (json_count_of(sum, "publishers") > 1)
         encoder_print(&by, ", by %lld publishers", json_count_of(sum, "publishers"));
     bool agreed =
@@ -231,13 +246,13 @@ static int start_each(const struct invocation *invocation, struct client *client
         }
         json_array_append(started, data);
         if (!flag_given(invocation, "json"))
-            printf("replay %lld has started for publisher %lld\n", json_count_of(data, "id"),
-                   json_count_of(data, "publisher"));
+            printf("replay %lld has started for publisher %s\n", json_count_of(data, "id"),
+                   publisher_label(invocation, json_count_of(data, "publisher")));
     }
     if (flag_given(invocation, "json"))
         print_json(started);
     else
-        outcome_hint("`postoffice replay cancel --host %s' stops them",
+        outcome_hint("`postoffice replay cancel --host %s' cancels these replays",
                      flag_text(invocation, "host"));
     int status = json_array_size(started) == json_object_size(bodies) ? STATUS_DONE : STATUS_FAILED;
     json_decref(started);

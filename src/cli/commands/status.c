@@ -3,6 +3,7 @@
 
 #include "base/slice_parse.h"
 #include "member_notes.h"
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 #include "status_troubles.h"
 
@@ -56,10 +57,11 @@ static void print_oldest(const json_t *publishers)
     encoder_close(&age);
 }
 
-static void show_definitions(struct client *client)
+static void show_definitions(const struct invocation *invocation, struct client *client)
 {
     struct client_request request = {.method = "GET", .path = "/api/cluster/definitions"};
-    const json_t *data = json_object_get(client_call(client, &request).json, "data");
+    json_t *data = json_object_get(client_call(client, &request).json, "data");
+    publisher_label_text(invocation, data, "reason");
     const json_t *reason = json_object_get(data, "reason");
     const char *state = json_string_value(json_object_get(data, "state"));
     struct encoder line = {0};
@@ -84,7 +86,7 @@ static struct answer ask_first_publisher(struct client *client, const char *quer
 
 /* Prints the totals that need attention. Prints nothing if the node is too old, or if the token may
  * not read. */
-static void show_deliveries(struct client *client, bool local)
+static void show_deliveries(const struct invocation *invocation, struct client *client, bool local)
 {
     struct answer answer = ask_first_publisher(client, "state=circuit_open", local);
     if (answer.status != 200 || json_object_get(answer.json, "totals") == NULL)
@@ -108,7 +110,7 @@ static void show_deliveries(struct client *client, bool local)
                     "postoffice search --state ambiguous");
     print_oldest(json_object_get(answer.json, "data"));
     if (!local)
-        show_definitions(client);
+        show_definitions(invocation, client);
 }
 
 /* ---- The cluster ---- */
@@ -136,7 +138,7 @@ static struct writable ask_writable(struct client *client)
     return writable;
 }
 
-/* Prints "production: 3 of 3 nodes are up and take messages." */
+/* Prints "production: 3 of 3 nodes are up and accept messages." */
 static void print_headline(struct client *client, const json_t *members,
                            const struct writable *writable)
 {
@@ -153,7 +155,7 @@ static void print_headline(struct client *client, const json_t *members,
         value_format(&line, VALUE_TEXT, name);
         encoder_print(&line, ": ");
     }
-    encoder_print(&line, "%zu of %zu node%s %s up and take%s %s", up, all, all == 1 ? "" : "s",
+    encoder_print(&line, "%zu of %zu node%s %s up and accept%s %s", up, all, all == 1 ? "" : "s",
                   up == 1 ? "is" : "are", up == 1 ? "s" : "",
                   writable->yes ? "messages." : "no messages now");
     encoder_bytes(&line, encoder_slice(&writable->reason));
@@ -164,7 +166,8 @@ static void print_headline(struct client *client, const json_t *members,
 }
 
 /* A person gets the troubles first, and scripts the fields. */
-static void show_cluster(struct client *client, const json_t *data, const struct writable *writable)
+static void show_cluster(const struct invocation *invocation, struct client *client,
+                         const json_t *data, const struct writable *writable)
 {
     static const char *const skipped[] = {"members", NULL};
     struct slice reason = encoder_slice(&writable->reason);
@@ -172,17 +175,17 @@ static void show_cluster(struct client *client, const json_t *data, const struct
     bool has_troubles;
     if (terminal_is_output()) {
         print_headline(client, json_object_get(data, "members"), writable);
-        has_troubles = status_print_troubles(client, local);
+        has_troubles = status_print_troubles(invocation, client, local);
         putchar('\n');
-        show_deliveries(client, local);
+        show_deliveries(invocation, client, local);
         printf("%-14s  %lld%s\n", "feature level", json_count_of(data, "level"),
                json_is_true(json_object_get(data, "level_held")) ? ", held" : "");
     } else {
         details_print(data, skipped);
         printf("%s%.*s\n", writable->yes ? "takes messages" : "takes no messages now",
                (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
-        show_deliveries(client, local);
-        has_troubles = status_print_troubles(client, local);
+        show_deliveries(invocation, client, local);
+        has_troubles = status_print_troubles(invocation, client, local);
     }
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
@@ -192,11 +195,11 @@ static void show_cluster(struct client *client, const json_t *data, const struct
 }
 
 /* Holds a reference to the answer, because the next request would free it. */
-static void show_answer(struct client *client, const json_t *answer,
-                        const struct writable *writable)
+static void show_answer(const struct invocation *invocation, struct client *client,
+                        const json_t *answer, const struct writable *writable)
 {
     json_t *kept = json_incref((json_t *)answer);
-    show_cluster(client, json_object_get(kept, "data"), writable);
+    show_cluster(invocation, client, json_object_get(kept, "data"), writable);
     json_decref(kept);
 }
 
@@ -212,7 +215,7 @@ static int run(struct invocation *invocation)
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else
-        show_answer(client, answer.json, &writable);
+        show_answer(invocation, client, answer.json, &writable);
     encoder_close(&writable.reason);
     client_free(client);
     return good ? STATUS_DONE : STATUS_FAILED;

@@ -1,6 +1,7 @@
 #include "status_hosts.h"
 
 #include "src/cli/term/terminal.h"
+#include "src/cli/term/wording.h"
 
 enum { HOSTS_MAX = 8, CAUSE_COLUMNS = 13 };
 
@@ -25,7 +26,9 @@ static void add_line(struct encoder *out, const json_t *host, int width)
 {
     struct encoder name = {0}, cause = {0}, line = {0};
     value_format(&name, VALUE_TEXT, json_object_get(host, "host"));
-    value_format(&cause, VALUE_TEXT, json_object_get(host, "cause"));
+    wording_add(&line, slice_text(json_text_of(host, "cause")));
+    terminal_escape(&cause, encoder_slice(&line));
+    line.length = 0;
     encoder_print(&line, "%-*s  %-*s  ", width, encoder_text(&name), CAUSE_COLUMNS,
                   encoder_text(&cause));
     add_counts(&line, host);
@@ -65,6 +68,18 @@ void status_hosts_summarize(struct encoder *out, const json_t *hosts)
     json_decref(worst);
 }
 
+/* Without a reason that can be quoted, no command resumes just this group. */
+static json_t *resume_command(const char *host, const char *reason)
+{
+    struct encoder shown = {0};
+    terminal_escape(&shown, slice_text(reason));
+    bool can_quote = shown.length > 0 && strpbrk(encoder_text(&shown), "'\\") == NULL;
+    encoder_close(&shown);
+    return can_quote
+               ? json_sprintf("postoffice publisher resume --reason '%s' --host %s", reason, host)
+               : json_sprintf("postoffice publisher list --state paused --host %s", host);
+}
+
 /* A customer may choose a host, so only a plain one goes into a command. */
 static json_t *command_for_all(const json_t *host)
 {
@@ -76,13 +91,13 @@ static json_t *command_for_all(const json_t *host)
     if (is(host, "kind", "dead_letters"))
         return json_sprintf("postoffice replay start --host %s --state dead", name);
     if (is(host, "kind", "publisher_paused"))
-        return json_sprintf("postoffice publisher resume --host %s", name);
+        return resume_command(name, json_string_value(json_object_get(host, "detail")));
     return json_sprintf("postoffice publisher list --host %s", name);
 }
 
 json_t *status_hosts_as_trouble(const json_t *host)
 {
-    json_t *trouble = json_copy((json_t *)host);
+    json_t *trouble = json_deep_copy(host);
     struct encoder subject = {0};
     encoder_print(&subject, "%s, ", json_text_of(host, "host"));
     if (json_count_of(host, "publishers") == 1) {
@@ -95,6 +110,10 @@ json_t *status_hosts_as_trouble(const json_t *host)
         json_t *command = command_for_all(host);
         if (command != NULL)
             json_object_set_new(trouble, "command", command);
+        if (command != NULL && is(host, "kind", "dead_letters"))
+            json_object_set_new(trouble, "advice",
+                                json_string("Fix the cause of the failures, then send all dead "
+                                            "letters of this host again."));
         /* The text of one publisher may have its own counts. */
         json_object_set_new(trouble, "text", json_sprintf("%s.", json_text_of(host, "cause")));
     }

@@ -1,5 +1,6 @@
 #include "status_troubles.h"
 
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 #include "status_hosts.h"
 
@@ -31,8 +32,9 @@ static void add_command(struct encoder *out, const json_t *row, const char *befo
 }
 
 /* Writes "SUBJECT, for 5m: TEXT (DETAIL). ADVICE", and the command. */
-static void describe(struct encoder *out, const json_t *trouble)
+static void describe(const struct invocation *invocation, struct encoder *out, json_t *trouble)
 {
+    publisher_label_diagnosis(invocation, trouble);
     struct slice sentence = slice_text(json_text_of(trouble, "text"));
     struct encoder text = {0};
     value_format(&text, VALUE_TEXT, json_object_get(trouble, "subject"));
@@ -53,7 +55,8 @@ static void describe(struct encoder *out, const json_t *trouble)
 }
 
 /* Returns the number of publishers that it has described. */
-static long long describe_hosts(struct encoder *out, const json_t *hosts, const json_t *kind)
+static long long describe_hosts(const struct invocation *invocation, struct encoder *out,
+                                const json_t *hosts, const json_t *kind)
 {
     long long publishers = 0;
     size_t i, shown = 0;
@@ -63,25 +66,25 @@ static long long describe_hosts(struct encoder *out, const json_t *hosts, const 
         if (!json_equal(json_object_get(host, "kind"), kind) || shown++ >= SHOWN_MAX)
             continue;
         json_t *trouble = status_hosts_as_trouble(host);
-        describe(out, trouble);
+        describe(invocation, out, trouble);
         json_decref(trouble);
         publishers += json_count_of(host, "publishers");
     }
     return publishers;
 }
 
-static void describe_kind(struct encoder *out, const json_t *troubles, const json_t *hosts,
-                          const json_t *count)
+static void describe_kind(const struct invocation *invocation, struct encoder *out,
+                          const json_t *troubles, const json_t *hosts, const json_t *count)
 {
-    long long shown = describe_hosts(out, hosts, json_object_get(count, "kind"));
+    long long shown = describe_hosts(invocation, out, hosts, json_object_get(count, "kind"));
     bool is_grouped = shown > 0;
     size_t i;
-    const json_t *trouble;
+    json_t *trouble;
     json_array_foreach(troubles, i, trouble)
     {
         if (!is_grouped && shown < SHOWN_MAX &&
             json_equal(json_object_get(trouble, "kind"), json_object_get(count, "kind"))) {
-            describe(out, trouble);
+            describe(invocation, out, trouble);
             shown++;
         }
     }
@@ -91,7 +94,7 @@ static void describe_kind(struct encoder *out, const json_t *troubles, const jso
     }
 }
 
-static void print_list(const json_t *answer)
+static void print_list(const struct invocation *invocation, const json_t *answer)
 {
     const json_t *counts = json_object_get(answer, "counts");
     const char *last = "";
@@ -112,7 +115,7 @@ static void print_list(const json_t *answer)
                           : strcmp(severity, "info") == 0 ? "Notes"
                                                           : "Warnings");
         last = severity;
-        describe_kind(&out, json_object_get(answer, "data"), hosts, count);
+        describe_kind(invocation, &out, json_object_get(answer, "data"), hosts, count);
     }
     fputs(encoder_text(&out), stdout);
     encoder_close(&out);
@@ -158,11 +161,11 @@ static void print_waiting(struct client *client, bool local)
     json_decref(waiting);
 }
 
-bool status_print_troubles(struct client *client, bool local)
+bool status_print_troubles(const struct invocation *invocation, struct client *client, bool local)
 {
     struct answer answer = ask(client, "/api/troubles", local);
     if (answer.status == 200) {
-        print_list(answer.json);
+        print_list(invocation, answer.json);
         return true;
     }
     puts(answer.status == 404 ? "\nA node before 0.5.0 has no list of troubles: also look at "

@@ -6,6 +6,6 @@
 
 /* With `local` the node answers without a leader. Returns false if it gave no list, as before 0.5.0;
  * the publishers whose messages have waited longest are printed then. */
-bool status_print_troubles(struct client *client, bool local);
+bool status_print_troubles(const struct invocation *invocation, struct client *client, bool local);
 
 #endif

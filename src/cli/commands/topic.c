@@ -143,7 +143,8 @@ static void show_created(const struct invocation *invocation, const json_t *data
     if (options.length > 0)
         outcome_hint("with %s", encoder_text(&options));
     encoder_close(&options);
-    outcome_hint("`postoffice publisher create --topic %s --target URL%s' subscribes to it",
+    outcome_hint("`postoffice publisher create --topic %s --target URL%s' delivers the topic's "
+                 "messages to a URL",
                  argument_at(invocation, 0),
                  json_is_string(json_object_get(data, "inbox")) ? " --body-format original" : "");
     tell_inbox(invocation, data);
@@ -380,8 +381,8 @@ static int delete (struct invocation *invocation)
     bool needs_force = count_losses(invocation, &losses) > 0;
     int status = STATUS_FAILED;
     if (losses.length > 0 && !needs_force && !flag_given(invocation, "force") &&
-        !outcome_confirm("Topic %s has %s. Delete it with them?", argument_at(invocation, 0),
-                         encoder_text(&losses))) {
+        !outcome_confirm("Topic %s has %s. Delete the topic and its messages?",
+                         argument_at(invocation, 0), encoder_text(&losses))) {
         fputs("nothing was deleted\n", stderr);
     } else {
         struct encoder path = path_of(invocation);

@@ -83,6 +83,12 @@ static bool add_list(struct encoder *out, const json_t *list)
     return i > 0;
 }
 
+bool value_is_undelivered(const json_t *delivery)
+{
+    const char *state = json_text_of(delivery, "state");
+    return strcmp(state, "delivered") != 0 && strcmp(state, "filtered") != 0;
+}
+
 static void add_deliveries(struct encoder *out, const json_t *deliveries)
 {
     size_t i;
@@ -90,11 +96,14 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
     bool any = false;
     json_array_foreach(deliveries, i, delivery)
     {
-        const char *state = json_text_of(delivery, "state");
-        if (strcmp(state, "delivered") == 0 || strcmp(state, "filtered") == 0)
+        const json_t *name = json_object_get(delivery, "publisher_name");
+        if (!value_is_undelivered(delivery))
             continue;
-        encoder_print(out, "%s%lld:", any ? " " : "", json_count_of(delivery, "publisher"));
-        terminal_escape(out, slice_text(state));
+        encoder_print(out, "%s", any ? " " : "");
+        value_format(out, VALUE_WORD,
+                     json_is_string(name) ? name : json_object_get(delivery, "publisher"));
+        encoder_u8(out, ':');
+        terminal_escape(out, slice_text(json_text_of(delivery, "state")));
         any = true;
     }
     if (!any)

@@ -27,6 +27,9 @@ enum value_kind {
 /* Appends the value, or "-" if it is null or missing. A list of strings is separated by commas. */
 void value_format(struct encoder *out, enum value_kind kind, const json_t *value);
 
+/* Returns whether VALUE_DELIVERIES shows this delivery. */
+bool value_is_undelivered(const json_t *delivery);
+
 /* Returns the member at a path such as "last_error.text", or NULL. */
 json_t *json_below(const json_t *object, const char *path);
 
