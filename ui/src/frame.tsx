@@ -18,6 +18,7 @@ import { isCustomer, may, seesAll, session, signOut, term, type Role } from './s
 import { leave } from './state/unsaved.ts'
 import { count, counted } from './words/number.ts'
 import { countGrave } from './words/troubles.ts'
+import { reworded } from './words/wording.ts'
 
 interface Entry {
     path: string
@@ -114,7 +115,7 @@ function Connection() {
         </State>
     ) : (
         <State mark="clock" tone="soft">
-            Every 5 s{from}
+            Updated every 5 s{from}
         </State>
     )
 }
@@ -123,10 +124,10 @@ function Person() {
     const known = session.value
     const { busy, problem, run } = useAction()
     if (known === undefined) return null
-    if (!known.needed) return <span class="soft">Everybody may do everything here.</span>
+    if (!known.needed) return <span class="soft">No sign-in is required.</span>
     return (
         <span>
-            <bdi>{known.name}</bdi> <span class="soft">may {known.role}</span>{' '}
+            <bdi>{known.name}</bdi> <span class="soft">({known.role})</span>{' '}
             <button
                 type="button"
                 class="link"
@@ -189,7 +190,7 @@ function Rail() {
                         keysShown.value = true
                     }}
                 >
-                    Keys
+                    Keyboard shortcuts
                 </button>
                 <label class="soft">
                     <input
@@ -262,7 +263,7 @@ function Warnings() {
     if (warnings.value.length === 0) return null
     return (
         <p class="notice" role="alert">
-            {warnings.value.map((one) => `${one.pointer === '' ? '' : `The ${one.pointer.slice(1)} `}${one.detail} `)}
+            {warnings.value.map((one) => `${one.pointer === '' ? '' : `The ${one.pointer.slice(1)} `}${reworded(one.detail)} `)}
             <button
                 type="button"
                 class="link"

@@ -99,7 +99,7 @@ export function Keys() {
                         setOn(wanted)
                     }}
                 />{' '}
-                Single keys work
+                Enable single-key shortcuts
             </label>
             <div class="actions">
                 <button type="button" class="main" onClick={close}>

@@ -10,6 +10,7 @@ import { Dead } from './pages/dead.tsx'
 import { EditPublisher, EditTopic, NewPublisher, NewTopic } from './pages/edit.tsx'
 import { MessagePage } from './pages/message.tsx'
 import { Messages } from './pages/messages.tsx'
+import { NamedPublisher } from './pages/named.tsx'
 import { Overview } from './pages/overview.tsx'
 import { Publish } from './pages/publish.tsx'
 import { PublisherPage } from './pages/publisher.tsx'
@@ -53,6 +54,7 @@ const pages = new Map(Object.entries<Make>({
         if (id === '') return { title: term('Publishers'), page: <Publishers />, role: 'read' }
         if (id === 'new') return { title: term('New publisher'), page: <NewPublisher />, role: 'subscribe' }
         const title = term(`Publisher ${id}`)
+        if (!/^\d+$/.test(id)) return { title, page: <NamedPublisher key={id} name={id} rest={rest} />, role: 'read' }
         if (rest === 'edit') return { title, page: <EditPublisher key={id} id={id} />, role: 'subscribe' }
         if (rest === 'replay') return { title, page: <ReplayForm key={id} id={id} />, role: 'subscribe' }
         return { title, page: <PublisherPage key={id} id={id} tab={rest} />, role: 'read' }

@@ -221,7 +221,7 @@ test('all that match a search can be sent again, or the page says why not', asyn
         },
     )
     assert.deepEqual(selectionOf([['field./id', '007']]).filter.payload, { '/id': ['007'] })
-    assert.match(selectionOf([['processed_from', '2026-12-18T16:05:00.000Z']]), /since:/)
+    assert.match(selectionOf([['processed_from', '2026-12-18T16:05:00.000Z']]), /since and until/)
 })
 
 test('the API’s words become sentences', async () => {
@@ -307,26 +307,26 @@ const diagnosis = (cause, more) => ({ cause, text: 'So it is.', advice: 'Do this
 test('a list shows the node’s diagnosis of a publisher', async () => {
     const { standing } = await load('words/reason.ts')
     const says = (changes) => standing({ ...publisher, ...changes }, now, local)
-    assert.equal(says({}).word, 'Delivers')
+    assert.equal(says({}).word, 'Delivering')
     const fails = says({ backlog: 1, diagnosis: diagnosis('failing'), next_attempt_at: '2026-12-18T18:20:52.000Z' })
-    assert.deepEqual([fails.word, fails.why, fails.next, fails.held], ['Fails', 'So it is. Do this.', 'in 38 s', true])
+    assert.deepEqual([fails.word, fails.why, fails.next, fails.held], ['Failing', 'So it is. Do this.', 'in 38 s', true])
     const paused = { state: 'paused', paused_by: 'maria', diagnosis: diagnosis('paused', { detail: 'CRM' }) }
     assert.equal(says({ ...paused, backlog: 3 }).why, '“CRM”')
     assert.equal(says(paused).held, false)
     assert.equal(says({ backlog: 3, diagnosis: diagnosis('dead') }).held, false)
     const drains = says({ backlog: 7204, diagnosis: diagnosis('slow', { done_at: '2026-12-18T18:26:20.000Z' }) })
-    assert.equal(drains.word, 'Catches up')
-    assert.match(drains.why, /caught up in about 6 min/)
+    assert.equal(drains.word, 'Catching up')
+    assert.match(drains.why, /delivered in about 6 min/)
 })
 
 test('a publisher is said to deliver only if it does', async () => {
     const { verdict } = await load('words/verdict.ts')
     const title = (changes, leaderless = false) => verdict({ ...publisher, ...changes }, now, local, leaderless).title
-    assert.equal(title({}), 'It delivers normally')
-    assert.equal(title({ last_delivered_at: null, backlog: 1 }), 'It is ready')
+    assert.equal(title({}), 'Delivery is working normally')
+    assert.equal(title({ last_delivered_at: null, backlog: 1 }), 'The publisher is ready')
     assert.equal(title({ diagnosis: diagnosis('ambiguous') }), 'So it is')
-    assert.match(title({ last_error: failed }), /last attempt has failed/)
-    assert.match(title({}, true), /no node leads/)
+    assert.match(title({ last_error: failed }), /last attempt failed/)
+    assert.match(title({}, true), /has no leader/)
     for (const delivered of [null, old]) {
         const scheduled = { ...publisher, last_delivered_at: delivered, backlog: 0, scheduled: 2 }
         assert.equal(verdict(scheduled, now, local, false).text, 'Nothing is due. 2 messages are scheduled for later.')
@@ -355,7 +355,7 @@ test('a failed attempt of a cancelled replay is not named as the one that delive
     const { settled } = await load('words/explained.ts')
     const history = [{ number: 1, class: null }, { number: 2, class: 'http_5xx' }]
     const delivery = { state: 'delivered', attempts: 2, processed_at: old, replay: 1, history }
-    assert.equal(settled(delivery, { received_at: old }), 'Delivered. A later replay failed, and was stopped.')
+    assert.equal(settled(delivery, { received_at: old }), 'Delivered. A later replay failed, and was cancelled.')
 })
 
 test('a publisher ends by itself or with its topic', async () => {
@@ -399,7 +399,7 @@ test('the health line names the worst first', async () => {
     }
     assert.equal(says({}), 'Postoffice is healthy.')
     const gone = { state: 'unreachable', unreachable_since: '2026-12-18T17:02:00Z' }
-    assert.equal(says({ troubles: undefined }), 'Postoffice takes messages.')
+    assert.equal(says({ troubles: undefined }), 'Postoffice accepts messages.')
     const note = { kind: 'scheduled', severity: 'info', subject: 'topic a', text: '1 message waits.' }
     assert.equal(says({ troubles: [note] }), 'Postoffice is healthy.')
     const stuck = { kind: 'publisher_stuck', severity: 'error', subject: 'publisher 3 of a.b', text: 'One. Two. Three.' }
@@ -411,7 +411,7 @@ test('the health line names the worst first', async () => {
     const none = { leader: null, leader_since: '2026-12-18T18:19:26Z', members: [member(1), member(2, gone), member(3, gone)] }
     assert.equal(
         says({ cluster: none }),
-        'No node has led since 19:19:26. Nothing is taken and nothing delivered until node 2 or 3 is back. What was acknowledged is safe.',
+        'The cluster has had no leader since 19:19:26. No messages are accepted or delivered until node 2 or 3 is back. Messages that were already accepted are safe.',
     )
     const full = { kind: 'disk_full', severity: 'error', subject: 'cluster', text: 'It is full. Deliveries go on.' }
     assert.equal(says({ refused: 'no room', troubles: [full] }), full.text)
@@ -438,18 +438,18 @@ test('each node has its part, and the others go on without it', async () => {
     const of = (...members) => ({ node: 1, leader: 1, leader_since: null, members })
     const says = (cluster) => clusterSentence(cluster, now, local)
     const three = of(member(1), member(2), member(3), member(4, learns))
-    assert.equal(says(three), 'Node 1 leads. All 3 nodes take part: one may fail, and nothing stops.')
-    assert.equal(withoutIt(three, 3), 'Nodes 1 and 2 go on without it. From then on one failure stops everything.')
-    assert.equal(withoutIt(three, 4), 'Nodes 1, 2 and 3 go on without it. One of them may fail, and nothing stops.')
-    assert.match(withoutIt(of(member(1), member(2)), 2), /^Node 1 goes on without it, alone/)
+    assert.equal(says(three), 'Node 1 is the leader. All 3 nodes are up. The cluster keeps working if one node fails.')
+    assert.equal(withoutIt(three, 3), 'Nodes 1 and 2 remain in the cluster. If one of them fails, the cluster stops.')
+    assert.equal(withoutIt(three, 4), 'Nodes 1, 2 and 3 remain in the cluster. The cluster keeps working if one of them fails.')
+    assert.match(withoutIt(of(member(1), member(2)), 2), /^Node 1 remains in the cluster. If that node fails/)
     const gone = { state: 'unreachable' }
     assert.match(withoutIt(of(member(1), member(2), member(3, gone)), 2), /too few of them are up: bring one back first/)
-    assert.equal(withoutIt(of(member(1), member(2), member(3, gone)), 3), 'Nodes 1 and 2 go on without it. From then on one failure stops everything.')
+    assert.equal(withoutIt(of(member(1), member(2), member(3, gone)), 3), 'Nodes 1 and 2 remain in the cluster. If one of them fails, the cluster stops.')
 
     const word = (more, led = true) => partOf(member(2, more), led).word
     assert.deepEqual(
         [word({}), word({}, false), word(learns), word({ state: 'fetching' }), word(gone), word({ state: 'quarantined' })],
-        ['Follows', 'Waits', 'Learns', 'Gets a copy', 'Missing', 'Set aside'],
+        ['Follower', 'Waiting', 'Learner', 'Copying data', 'Unreachable', 'Quarantined'],
     )
     const removed = { state: 'quarantined', state_reason: 'it was removed from the cluster: `postoffice cluster add`' }
     assert.deepEqual(partOf(member(2, removed), false), {
@@ -459,8 +459,8 @@ test('each node has its part, and the others go on without it', async () => {
         why: 'it was removed from the cluster: postoffice cluster add',
     })
     const outside = { node: 2, leader: null, leader_since: null, members: [member(2, removed)] }
-    assert.match(says(outside), /^To take node 2 in again/)
-    assert.equal(health({ now, zone: local, cluster: outside }).strong, 'Node 2 is in no cluster now.')
+    assert.match(says(outside), /^To make node 2 a member again/)
+    assert.equal(health({ now, zone: local, cluster: outside }).strong, 'Node 2 is not a member of a cluster.')
 
     assert.equal(copied({ bytes: 5e8, of: 4e9, bytes_per_second: 0 }), '477 MiB of about 3.7 GiB')
     assert.equal(copied({ bytes: 3.9e9, of: 4e9, bytes_per_second: 5e7 }), '3.6 of about 3.7 GiB, 47.7 MiB a second, 2 s more')
@@ -482,7 +482,7 @@ test('a publisher’s page begins with what is the matter', async () => {
     const pause = { state: 'paused', diagnosis: diagnosis('paused', { detail: 'CRM' }) }
     const paused = says({ ...pause, paused_by: 'maria', backlog: 3 })
     assert.equal(paused.title, 'Paused by maria since 17:05:58')
-    assert.equal(paused.text, '“CRM”. 3 messages wait until it is resumed.')
+    assert.equal(paused.text, 'The reason is “CRM”. 3 messages are waiting until delivery is resumed.')
     assert.match(says({ ...pause, paused_by: 'anonymous' }).title, /^Paused since/)
     assert.equal(says({ ...pause, paused_by: null }).title, 'So it is')
     // An older leader gives no diagnosis.

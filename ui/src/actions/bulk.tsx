@@ -11,7 +11,7 @@ import { useWord } from '../parts/word.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
-import { count } from '../words/number.ts'
+import { count, counted } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
 import { destination } from '../words/target.ts'
 import { AfterDiscard } from './after-discard.tsx'
@@ -102,6 +102,17 @@ export function Progress(props: { replay: Replay }) {
         replay.discarded == null || replay.discarded === 0 ? '' : `${count(replay.discarded)} discarded`,
         putBack(replay) === 0 ? '' : `${count(putBack(replay))} put back into the backlog`,
     ].filter((one) => one !== '')
+    // After a cancel, `matched` counts only what was done, so a bar would be full.
+    if (replay.state === 'cancelled') {
+        return (
+            <div class="progress">
+                <small role="status">
+                    Cancelled after {counted(replay.done, 'message')}
+                    {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
+                </small>
+            </div>
+        )
+    }
     return (
         <div class="progress">
             <progress
@@ -122,7 +133,7 @@ export function Progress(props: { replay: Replay }) {
 /** Names what is done, or was, for a dialog's title. */
 function doing(replay: Replay, discards: boolean, what: string, where: string): string {
     if (replay.state !== 'running') {
-        const ended = replay.state === 'cancelled' ? 'Stopped' : 'Done'
+        const ended = replay.state === 'cancelled' ? 'Cancelled' : 'Done'
         return `${ended}: ${discards ? 'discarding' : 'sending'} ${what}${discards ? ` for ${where}` : ` again to ${where}`}`
     }
     return discards ? `Discarding ${what} for ${where}` : `Sending ${what} again to ${where}`
@@ -162,28 +173,27 @@ function Running(props: {
             <Progress replay={replay} />
             {putBack(replay) === 0 ? null : (
                 <p class="soft">
-                    {term('To keep those in the backlog from being sent, pause the publisher and discard them again.')}
+                    {term('To stop the messages that went back into the backlog, pause the publisher and discard them again.')}
                 </p>
             )}
             {!sends || replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
-                    The replay’s queued messages return to their former state, unless they are in flight or were
-                    queued before the upgrade to feature level 7.{' '}
+                    The replay’s queued messages return to their former state, unless they are being sent or were queued by a version before 0.6.0.{' '}
                     <a
                         href={`messages${queryText({ publisher: props.publisher.id, state: ['pending', 'retrying'], order: 'oldest' })}`}
                     >
-                        Show what still waits
+                        Show the waiting messages
                     </a>
                 </p>
             )}
             {replay.state !== 'running' || held === null || held.state === 'active' ? null : (
                 <p class="soft">
                     {held.state === 'paused'
-                        ? term('It goes on when the publisher is resumed.')
+                        ? term('The replay continues when the publisher is resumed.')
                         : held.state === 'throttled'
-                          ? 'The target asked to wait. It goes on by itself.'
-                          : 'The target fails, and the circuit breaker is open. Delivery resumes by itself once a request gets through.'}{' '}
-                    <a href={`publishers/${props.publisher.id}`}>{term('Its publisher')}</a>
+                          ? 'The replay is slowed by a rate limit.'
+                          : 'The target is failing, so the circuit breaker is open. Delivery resumes automatically once a request succeeds.'}{' '}
+                    <a href={`publishers/${props.publisher.id}`}>{term('Show the publisher')}</a>
                 </p>
             )}
             <div class="actions">
@@ -194,11 +204,11 @@ function Running(props: {
                             setReplay(await ask<Replay>(path))
                         }}
                     >
-                        Stop
+                        Cancel replay
                     </ActionButton>
                 ) : null}
                 <button type="button" ref={last} class="main" onClick={props.onClose}>
-                    {replay.state === 'running' ? 'Go on in the background' : 'Close'}
+                    {replay.state === 'running' ? 'Continue in the background' : 'Close'}
                 </button>
             </div>
         </>
@@ -223,7 +233,7 @@ export function Bulk(props: {
     const [key] = useState(newKey)
     const path = `api/publishers/${publisher.id}/replay`
     const discards = props.action === 'discard'
-    const where = destination(publisher.target, term(`publisher ${publisher.id}`))
+    const where = destination(publisher.target, publisher.name ?? term(`publisher ${publisher.id}`))
     const body: Query & Record<string, unknown> = {
         ...(selection as Query),
         ...(discards ? { action: 'discard' } : {}),
@@ -274,12 +284,12 @@ export function Bulk(props: {
                 <>
                     {discards ? (
                         <p>
-                            They will not be sent to {where} any more, except those that are being sent now.{' '}
+                            The messages will not be sent to {where} any more, except those that are being sent now.{' '}
                             <AfterDiscard />
                         </p>
                     ) : answered === '' ? null : (
                         <p>
-                            The last failure was <b>{answered}</b>: they will probably fail
+                            The last failure was <b>{answered}</b>. The messages will probably fail
                             again unless something has changed.{' '}
                             {first === undefined ? null : (
                                 <TryOne publisher={publisher} message={first} />
@@ -287,12 +297,12 @@ export function Bulk(props: {
                         </p>
                     )}
                     {/[{}[\]:,]/.test(selection.q ?? '') ? (
-                        <p class="soft">Unlike in a search, the text must match with its white space.</p>
+                        <p class="soft">Unlike in a search, white space in the text must match exactly.</p>
                     ) : null}
                     {tried === undefined ? (
                         problem === undefined ? <p class="soft">Counting…</p> : null
                     ) : tried.matched === 0 ? (
-                        <p>None are left.</p>
+                        <p>No messages match.</p>
                     ) : (
                         <div>
                             <h3>{tried.matched > samples ? 'Some of them' : 'The messages'}</h3>
@@ -317,12 +327,15 @@ export function Bulk(props: {
                     )}
                     {discards ? null : (
                         <p class="soft">
-                            They are sent along with new messages, under their old <code>webhook-id</code>.
-                            If you stop it, unsent messages return to their former state.
-                            {(tried?.states?.discarded ?? 0) === 0
-                                ? ''
-                                : ' But those that were discarded before their turn go back into the backlog at once, and stopping does not reach them.'}
-                            {publisher.filter === null ? '' : term(' What the publisher’s filter excludes now is left out.')}
+                            The messages keep their <code>webhook-id</code>, and are sent alongside new messages.
+                            If you cancel the replay, unsent messages return to their former state.
+                            {publisher.filter === null ? '' : term(' Messages that the publisher’s current filter excludes are skipped.')}
+                        </p>
+                    )}
+                    {discards || (tried?.states?.discarded ?? 0) === 0 ? null : (
+                        <p class="notice">
+                            Cancelling this replay may not stop the discarded messages. Messages that were discarded
+                            before their first attempt can go straight back into the backlog.
                         </p>
                     )}
                     {!grown ? null : (

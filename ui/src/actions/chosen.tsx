@@ -7,6 +7,7 @@ import { ask } from '../api/request.ts'
 import type { Publisher } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import type { Pairs, Search } from '../state/found.ts'
+import { nameOf } from '../state/names.ts'
 import { mayManage, term } from '../state/session.ts'
 import { isMeant, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
@@ -64,7 +65,7 @@ export function Chosen(props: {
             ) : (
                 [...targets].slice(0, targetsShown).map(([id, target]) => (
                     <span key={id}>
-                        All that match, for <bdi>{destination(target, term(`publisher ${id}`))}</bdi>:{' '}
+                        All that match, for <bdi>{destination(target, nameOf(id) ?? term(`publisher ${id}`))}</bdi>:{' '}
                         <button type="button" class="link" onClick={() => all('send', id)}>
                             Send again…
                         </button>

@@ -6,6 +6,7 @@ import type { DeliveryState, Message, MessageListed } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { deliveryMarks } from '../parts/mark.tsx'
 import { deliveriesShown, type Pairs } from '../state/found.ts'
+import { nameOf } from '../state/names.ts'
 import { term } from '../state/session.ts'
 import { toDecide, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
@@ -57,7 +58,7 @@ function targetsOf(messages: MessageListed[], pairs: Pairs, decision: Decision):
     const targets = new Map<number, Target>()
     for (const message of messages) {
         for (const { publisher, target, state } of toDecide(message.deliveries, pairs, decision)) {
-            const name = `${message.topic} to ${destination(target, term(`publisher ${publisher}`))}`
+            const name = `${message.topic} to ${destination(target, nameOf(publisher) ?? term(`publisher ${publisher}`))}`
             const known: Target = targets.get(publisher) ?? { name, ids: [], states: new Map() }
             known.ids.push(message.id)
             known.states.set(state, (known.states.get(state) ?? 0) + 1)
@@ -122,7 +123,7 @@ export function Decide(props: {
                             </label>
                         ))}
                     </fieldset>
-                    <p class="soft">Their other deliveries stay as they are.</p>
+                    <p class="soft">Deliveries to other targets are not affected.</p>
                     {discards ? (
                         <p>
                             <AfterDiscard />

@@ -57,8 +57,8 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                 </fieldset>
             )}
             <p class="soft">
-                The bytes may stay in each node’s files until <code>postoffice compact</code>. Earlier backups, targets
-                and the other side of a link keep what they have.
+                The bytes may stay in each node’s files until you run <code>postoffice compact</code>. Earlier backups, targets
+                and linked Postoffice clusters keep their copies.
             </p>
             <Trouble problem={problem} />
         </ActionDialog>

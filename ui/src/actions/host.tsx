@@ -23,9 +23,9 @@ interface Step {
 const shown = 10
 
 const explanations: Record<HostAction, string> = {
-    pause: 'Their messages will wait until somebody resumes them, unless they expire or their topic drops them.',
-    resume: 'Their waiting messages are sent, whoever has paused them.',
-    replay: 'They will probably fail again unless something has changed. Each publisher gets a replay, which you can stop.',
+    pause: 'Messages will wait until you resume the publishers, unless they expire or a full topic drops them.',
+    resume: 'The waiting messages of these publishers will be sent.',
+    replay: 'The messages will probably fail again unless something has changed. Each publisher gets a replay, which you can cancel.',
 }
 
 async function countDead(publisher: Publisher): Promise<Step> {
@@ -53,13 +53,40 @@ async function plan(host: string, action: HostAction): Promise<Step[]> {
 }
 
 function question(host: string, action: HostAction, steps: Step[] | undefined): string {
-    if (steps === undefined) return `The publishers of ${host}`
+    if (steps === undefined || steps.length === 0) return `The publishers of ${host}`
     if (action !== 'replay') return `${action === 'pause' ? 'Pause' : 'Resume'} ${counted(steps.length, 'publisher')} of ${host}?`
     const letters = counted(steps.reduce((sum, step) => sum + step.matched, 0), 'dead letter')
     return `Send ${steps.every((step) => step.complete) ? '' : 'more than '}${letters} again to ${host}?`
 }
 
-export function HostDialog(props: { host: string; action: HostAction; onClose: () => void }) {
+/** Lets the user choose which pauses end. The remark of a paused publisher is its reason. */
+function Reasons(props: { of: Step[]; chosen: string[]; onChange: (chosen: string[]) => void }) {
+    const reasons = [...new Set(props.of.map((step) => step.remark))]
+    if (reasons.length === 0 || (reasons.length === 1 && props.chosen.length === 1)) return null
+    const toggle = (reason: string): void => {
+        props.onChange(reasons.filter((one) => props.chosen.includes(one) !== (one === reason)))
+    }
+    return (
+        <fieldset onInput={(event) => event.stopPropagation()}>
+            <legend>Resume the publishers that were paused for these reasons</legend>
+            {reasons.map((reason) => (
+                <label key={reason}>
+                    <input type="checkbox" checked={props.chosen.includes(reason)} onChange={() => toggle(reason)} />{' '}
+                    <bdi>{reason === '' ? 'No reason given' : reason}</bdi>
+                </label>
+            ))}
+        </fieldset>
+    )
+}
+
+/** Returns the reason of that publisher or, without one, a reason that all share. */
+function proposedReasons(steps: Step[], pausedLike: number | undefined): string[] {
+    const meant = steps.filter(({ publisher }) => pausedLike === undefined || publisher.id === pausedLike)
+    const reasons = [...new Set(meant.map((step) => step.remark))]
+    return reasons.length === 1 ? reasons : []
+}
+
+export function HostDialog(props: { host: string; action: HostAction; pausedLike?: number; onClose: () => void }) {
     const { host, action } = props
     const [steps, setSteps] = useState<Step[] | undefined>()
     const [reason, setReason] = useState('')
@@ -71,7 +98,9 @@ export function HostDialog(props: { host: string; action: HostAction; onClose: (
             setSteps(await plan(host, action))
         })
     }, [])
-    const all = steps ?? []
+    const [ticked, setTicked] = useState<string[] | undefined>()
+    const chosen = ticked ?? proposedReasons(steps ?? [], props.pausedLike)
+    const all = (steps ?? []).filter((step) => action !== 'resume' || chosen.includes(step.remark))
     const carryOut = async (): Promise<void> => {
         for (const { publisher, body } of all) {
             await ask(`api/publishers/${publisher.id}/${action}`, {
@@ -86,13 +115,14 @@ export function HostDialog(props: { host: string; action: HostAction; onClose: (
     }
     return (
         <ActionDialog
-            title={question(host, action, steps)}
+            title={question(host, action, steps === undefined ? undefined : all)}
             onClose={props.onClose}
             button={{ pause: 'Pause', resume: 'Resume', replay: 'Send again' }[action]}
             disabled={all.length === 0}
             action={carryOut}
         >
-            <p>{steps === undefined ? 'Counting…' : all.length === 0 ? 'There are none.' : explanations[action]}</p>
+            {action === 'resume' ? <Reasons of={steps ?? []} chosen={chosen} onChange={setTicked} /> : null}
+            <p>{steps === undefined ? 'Counting…' : steps.length === 0 ? 'No publishers match.' : explanations[action]}</p>
             <Trouble problem={planning.problem} />
             <ul class="small">
                 {all.slice(0, shown).map(({ publisher, remark }) => (
@@ -113,8 +143,8 @@ export function HostDialog(props: { host: string; action: HostAction; onClose: (
 }
 
 const buttons: [HostAction, string][] = [
-    ['pause', 'Pause all…'],
-    ['resume', 'Resume all…'],
+    ['pause', 'Pause this host…'],
+    ['resume', 'Resume this host…'],
     ['replay', 'Send dead letters again…'],
 ]
 

@@ -32,8 +32,8 @@ export function Transfer(props: Props) {
             }}
         >
             <p>
-                Publishing waits for a moment. Deliveries in flight may end first; one that takes too long
-                counts as a possible duplicate. Do it before you stop node {props.cluster.leader}.
+                Publishing pauses briefly during the transfer. A delivery that does not finish in time may be sent again,
+                flagged as a possible duplicate. Transfer leadership before you stop node {props.cluster.leader}.
             </p>
             <fieldset>
                 <legend>To</legend>
@@ -74,12 +74,11 @@ export function Remove(props: Props & { member: Member }) {
             }}
         >
             <p>
-                {member.id === cluster.leader ? 'It leads now: another node takes over first. ' : ''}
+                {member.id === cluster.leader ? 'This node is the leader, so another node takes over first. ' : ''}
                 {withoutIt(cluster, member.id)}
             </p>
             <p>
-                Stop node {member.id} afterwards. Its data is of no further use: if you add it again,
-                it gets a new copy.
+                Stop node {member.id} afterwards. If you add the node again later, it gets a new copy of the data.
             </p>
         </ActionDialog>
     )
@@ -96,7 +95,7 @@ export function Add(props: Props) {
             title="Add a node"
             onClose={props.onClose}
             wide
-            button="Add it"
+            button="Add node"
             action={async () => {
                 await ask('api/cluster/members', {
                     method: 'POST',
@@ -108,17 +107,17 @@ export function Add(props: Props) {
             {(problem) => (
                 <>
                     <p>
-                        Start it with an empty data directory, the cluster’s secret and a number of its
-                        own. It joins by itself, gets a copy of everything, and then votes.
+                        Start the new node with an empty data directory, the cluster’s secret and an unused id.
+                        The node then joins automatically, and copies all data.
                     </p>
                     <pre class="said">{command}</pre>
                     <p>
                         <Copy text={command}>Copy the command</Copy>
                     </p>
-                    <h3>Is it running already, and waiting?</h3>
+                    <h3>Or add a node that is already running</h3>
                     <TextField
                         label="Address"
-                        hint="Host and port on which the other nodes reach it."
+                        hint="The host and port at which the other nodes reach the new node."
                         fault={faultOf(problem, '/raft')}
                         required
                         placeholder={`node${next}.example:4001`}
@@ -126,8 +125,8 @@ export function Add(props: Props) {
                         onChange={setRaft}
                     />
                     <Field
-                        label="Number"
-                        hint="Its --node-id, to be certain that it is the right one. May be left out."
+                        label="Node id"
+                        hint="Optionally enter the node’s --node-id, to make sure that the right node is added."
                         fault={faultOf(problem, '/id')}
                     >
                         <input
@@ -151,13 +150,13 @@ export function Backup(props: { node: number; onClose: () => void }) {
     return (
         <Dialog title="Download a backup?" onClose={props.onClose}>
             <p>
-                One file with everything that node {props.node} holds: topics, publishers, messages,
-                tokens. Publishing and delivery go on meanwhile.
+                The backup is one file with everything that node {props.node} holds: topics, publishers, messages,
+                tokens. Publishing and delivery continue during the backup.
             </p>
             <p>
-                <b>Keep it secret:</b> it has the secrets of publishers and the credentials of
-                targets. Once it is there, <code>postoffice check FILE</code> says whether it is
-                complete, and <code>postoffice restore FILE</code> makes a new cluster of it.
+                <b>Keep the backup secret:</b> it contains the secrets of publishers and the credentials of
+                targets. After the download, <code>postoffice check FILE</code> says whether it is
+                complete, and <code>postoffice restore FILE</code> creates a new cluster from it.
             </p>
             <div class="actions">
                 <button type="button" onClick={props.onClose}>

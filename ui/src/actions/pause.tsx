@@ -34,7 +34,7 @@ export function Pause(props: { publisher: Publisher; onClose: () => void }) {
         >
             <p>
                 {comes > 0 ? `${rate(comes)} messages a second will wait.` : 'New messages will wait.'}{' '}
-                It stays paused until somebody resumes it. {topic === undefined ? '' : pauseRisks(publisher, topic)}
+                Delivery stays paused until somebody resumes it. {topic === undefined ? '' : pauseRisks(publisher, topic)}
             </p>
             <label>
                 Reason, shown to others

@@ -20,7 +20,7 @@ export function Request(props: { message: Message; delivery: Delivery; onClose: 
     })
     return (
         <Dialog title={`What ${host(delivery.publisher_target ?? delivery.target)} would get`} onClose={props.onClose} wide>
-            <p class="soft">Nothing is sent. Credentials are not shown.</p>
+            <p class="soft">This is a preview, so nothing is sent. Credentials are not shown.</p>
             <Loaded of={request}>
                 {(found) => (
                     <div>

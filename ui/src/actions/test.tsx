@@ -42,7 +42,7 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
     const good = attempt?.class === null
     const [what, words] = attempt === undefined ? ['', ''] : outcome(attempt.status, attempt.class)
     return (
-        <Dialog title={`Test of ${host(publisher.target)}`} onClose={props.onClose}>
+        <Dialog title={`Test of ${publisher.name ?? host(publisher.target)}`} onClose={props.onClose}>
             <div role="status">
                 {busy ? (
                     <p>A test request is on its way…</p>
@@ -69,8 +69,8 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                                   ? 'A test lacks the sender’s headers and signature, so webhooks may get a different response.'
                                   : attempt.status === null
                                     ? 'Messages would fail in the same way now.'
-                                    : 'Messages have another payload, so they may get a different response.'}{' '}
-                            No message was used for it.
+                                    : 'Real messages have other payloads, so they may get a different response.'}{' '}
+                            The test did not send any stored message.
                         </p>
                     </>
                 )}

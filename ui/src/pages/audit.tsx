@@ -4,6 +4,7 @@ import { queryText } from '../api/request.ts'
 import type { AuditEntry, Page } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
 import { Time } from '../parts/time.tsx'
+import { withNames } from '../state/names.ts'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
 import { differences } from '../words/difference.ts'
@@ -39,10 +40,10 @@ function Entry(props: { entry: AuditEntry }) {
                 <td class="wide">
                     <b>{entry.action}</b>{' '}
                     {link === undefined || entry.after === null ? (
-                        <bdi>{entry.subject}</bdi>
+                        <bdi>{withNames(entry.subject)}</bdi>
                     ) : (
                         <a href={link}>
-                            <bdi>{entry.subject}</bdi>
+                            <bdi>{withNames(entry.subject)}</bdi>
                         </a>
                     )}
                 </td>
@@ -138,7 +139,7 @@ export function AuditTable(props: {
                                 ))}
                             </tbody>
                         </table>
-                        {page.data.length === 0 ? <p class="soft">There are no older ones.</p> : null}
+                        {page.data.length === 0 ? <p class="soft">There are no older changes.</p> : null}
                         <p class="actions">
                             {cursor === null ? null : (
                                 <button

@@ -113,7 +113,7 @@ function Leaders() {
     return (
         <section aria-labelledby="leaders">
             <div class="head">
-                <h2 id="leaders">Leaders in 30 days</h2>
+                <h2 id="leaders">Leaders in the last 30 days</h2>
                 {history.data.value?.next_cursor == null ? null : <span class="soft">the last {leadersShown}</span>}
             </div>
             <Loaded of={history}>
@@ -249,11 +249,11 @@ export function ClusterPage() {
                                 </table>
                                 <p class="soft">
                                     {hashes.size === 1 && cluster.members.length > 1
-                                        ? 'All nodes have the same state, byte for byte. '
+                                        ? 'All nodes have identical data. '
                                         : ''}
                                     {versions.length === 1
-                                        ? `All run ${versions[0] ?? ''}.`
-                                        : `They run ${list(versions.map(String))}.`}
+                                        ? `All nodes run version ${versions[0] ?? ''}.`
+                                        : `The nodes run versions ${list(versions.map(String))}.`}
                                     {cluster.level_held
                                         ? ' New features are held back until the topic postoffice.hold-level is deleted.'
                                         : ''}
@@ -263,7 +263,7 @@ export function ClusterPage() {
                                 <Leaders />
                                 <section aria-labelledby="log">
                                     <div class="head">
-                                        <h2 id="log">The log</h2>
+                                        <h2 id="log">Replicated log</h2>
                                     </div>
                                     <dl class="facts">
                                         <dt>Term</dt>

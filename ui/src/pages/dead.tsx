@@ -220,9 +220,7 @@ export function Dead() {
                     if (dead.length === 0 && doubtful.length === 0) {
                         return (
                             <p class="empty">
-                                There are none. A message becomes one when its target has refused it
-                                for good, or as often as its {term('publisher')} allows. It is kept here until
-                                somebody decides.
+                                There are no dead letters. A message becomes a dead letter when Postoffice stops retrying it.
                             </p>
                         )
                     }
@@ -233,9 +231,8 @@ export function Dead() {
                                     <p class="lead">
                                         {counted(page.totals.dead, 'delivery', 'deliveries')}{' '}
                                         {page.totals.dead === 1
-                                            ? 'was given up. It is'
-                                            : 'were given up. They are'}{' '}
-                                        kept until somebody decides.
+                                            ? 'has failed, and is' : 'have failed, and are'} no longer retried.
+                                            You can send dead letters again, or discard them.
                                     </p>
                                     <Hosts of={dead} />
                                     <table class="stack">
@@ -258,8 +255,9 @@ export function Dead() {
                                         <h2 id="doubt">{term('Ambiguous')}</h2>
                                     </div>
                                     <p>
-                                        These went out, but nobody knows whether they arrived. Their {term('publishers')} send nothing twice by themselves: ask the
-                                        receiver, then decide.
+                                        These messages were sent, but may not have arrived. They are not retried, because their{' '}
+                                        {term('publishers')} must not risk a duplicate. Check whether the receiver has them, then
+                                        send them again or discard them.
                                     </p>
                                     <table class="stack">
                                         <thead>

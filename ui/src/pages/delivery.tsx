@@ -9,6 +9,7 @@ import { deliveryMarks, Mark } from '../parts/mark.tsx'
 import { SentHeaders } from '../parts/sent-headers.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
+import { namePrefix } from '../state/names.ts'
 import { refreshAll } from '../state/resource.ts'
 import { askSupport, forReader, mayManage, term } from '../state/session.ts'
 import { outcome } from '../words/answer.ts'
@@ -16,6 +17,7 @@ import { duration } from '../words/duration.ts'
 import { explained, settled } from '../words/explained.ts'
 import { counted } from '../words/number.ts'
 import { place } from '../words/target.ts'
+import { reworded } from '../words/wording.ts'
 
 /** States in which something is still to come. */
 export const open = new Set(['pending', 'retrying', 'scheduled'])
@@ -76,7 +78,7 @@ function Decisions(props: { message: Message; delivery: Delivery }) {
                 </ActionButton>
             ) : null}
             {delivery.state === 'ambiguous'
-                ? button('It has arrived', 'discard')
+                ? button('Mark as arrived', 'discard')
                 : delivery.state === 'dead' || waits
                   ? button('Discard', 'discard')
                   : null}
@@ -145,6 +147,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                 <h3>
                     <Mark shape={shape} tone={tone} />{' '}
                     <a href={`publishers/${delivery.publisher}`} title={delivery.target}>
+                        {namePrefix(delivery.publisher)}
                         <bdi>{place(delivery.target)}</bdi>
                     </a>
                 </h3>
@@ -155,7 +158,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
             </p>
             {explanation?.diagnosis == null ? null : (
                 <p class="soft">
-                    {term(explanation.diagnosis.text)} {forReader(explanation.diagnosis.advice, askSupport)}
+                    {term(reworded(explanation.diagnosis.text))} {forReader(reworded(explanation.diagnosis.advice), askSupport)}
                 </p>
             )}
             {!failedBefore ? null : (
@@ -168,7 +171,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                             <span class="soft">next</span>
                             <span class="soft">
                                 {delivery.next_attempt_at === null || reason === 'circuit_open' ? (
-                                    'when a request gets through'
+                                    'when the target has recovered'
                                 ) : (
                                     <Time at={delivery.next_attempt_at} />
                                 )}

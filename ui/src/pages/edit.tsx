@@ -1,7 +1,7 @@
 /* Creates and edits publishers and topics. */
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Problem } from '../api/problem.ts'
-import { ask, askWhole } from '../api/request.ts'
+import { Problem } from '../api/problem.ts'
+import { ask, askList, askWhole } from '../api/request.ts'
 import type { Page, Publisher, Topic } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { faultOf } from '../parts/field.tsx'
@@ -13,7 +13,7 @@ import { isCustomer, mayCreate, session, term } from '../state/session.ts'
 import { useUnsaved } from '../state/unsaved.ts'
 import { differences } from '../words/difference.ts'
 import { counted } from '../words/number.ts'
-import { publisherName, topicPage } from '../words/target.ts'
+import { isValidName, publisherName, topicPage } from '../words/target.ts'
 import { endpointOptions, newSecret, SigningSecret } from './endpoint.tsx'
 import { MissingPublisher, MissingTopic } from './missing.tsx'
 import { optionsOfType } from './options-by-type.ts'
@@ -155,7 +155,7 @@ function Edit<T extends object>(props: {
         try {
             await ask(props.path, {
                 method: 'PATCH',
-                body: read.body,
+                body: keepOfCustomer(read.body, meanwhile ?? began),
                 headers: tag.current === null ? {} : { 'if-match': tag.current },
             })
         } catch (thrown) {
@@ -194,11 +194,11 @@ function Edit<T extends object>(props: {
             {meanwhile === undefined ? null : (
                 <div class="notice" role="alert">
                     <p>
-                        <b>Somebody else changed it meanwhile:</b>
+                        <b>Somebody else changed these settings meanwhile:</b>
                     </p>
                     <Changes before={began} after={meanwhile} />
                     <p>
-                        Save again to put your changes on top, or{' '}
+                        Save again to apply your changes as well, or{' '}
                         <button
                             type="button"
                             class="link"
@@ -208,7 +208,7 @@ function Edit<T extends object>(props: {
                                 setMeanwhile(undefined)
                             }}
                         >
-                            start again from theirs
+                            start again from their version
                         </button>
                         .
                     </p>
@@ -237,6 +237,27 @@ function allowed(options: Option[]): Option[] {
     })
 }
 
+/** The API would only warn of a taken or invalid name, and create the publisher without one. */
+async function checkName(body: Body): Promise<void> {
+    const { name } = body
+    if (typeof name !== 'string') return
+    const refusal = (detail: string): Problem => new Problem(400, 'invalid', detail, [{ pointer: '/name', detail }])
+    if (!isValidName(name)) {
+        throw refusal('Use up to 128 letters, digits, dots, hyphens and underscores. Begin with a letter or digit, and do not use just a number.')
+    }
+    // The name of a customer's publisher is unique only in its topic.
+    const scope = (of: Body): unknown => (of.of_customer === 'yes' || of.of_customer === 'unsigned' ? of.topic : null)
+    const own = isCustomer.value ? body.topic : scope(body)
+    const { value } = await askList<Page<Publisher>>('api/publishers', { name }, Infinity)
+    const holder = value.data.find((one) => scope(one) === own)
+    if (holder !== undefined) throw refusal(`This name already belongs to ${term('publisher')} ${holder.id} of the topic ${holder.topic}.`)
+}
+
+/** The API lifts a customer's confinement for a new host, unless the request repeats the option. */
+function keepOfCustomer(changes: Body, stored: Body): Body {
+    return 'target' in changes && stored.of_customer !== 'no' ? { of_customer: stored.of_customer, ...changes } : changes
+}
+
 export function NewPublisher() {
     const own = session.value?.topics ?? []
     const topic = here.value.query.get('topic') ?? (own.length === 1 || isCustomer.value ? own[0] : undefined) ?? ''
@@ -253,6 +274,7 @@ export function NewPublisher() {
                 always={isCustomer.value ? { active: true, topic, secret } : { active: true }}
                 propose={(texts) => (getsWebhooks(texts) ? { body_format: 'original' } : {})}
                 submit={async (body) => {
+                    await checkName(body)
                     const made = await ask<Publisher>('api/publishers', { method: 'POST', body })
                     go(`publishers/${made.id}`, { sure: true })
                 }}
@@ -285,8 +307,8 @@ export function EditPublisher(props: { id: string }) {
                         back={`publishers/${props.id}`}
                         note={(body) =>
                             'target' in body && one.backlog > 0
-                                ? `${counted(one.backlog, 'waiting message')} ${one.backlog === 1 ? 'is' : 'are'} tried there at once.`
-                                : 'It applies at once, to waiting messages too.'
+                                ? `${counted(one.backlog, 'waiting message')} will be sent to the new target.`
+                                : 'The change applies at once, to waiting messages too.'
                         }
                     />
                 </>
@@ -338,7 +360,7 @@ export function EditTopic(props: { name: string }) {
                         note={(body) =>
                             'indexed_fields' in body
                                 ? 'The index is built in the background; until then searches are slower.'
-                                : 'It applies at once.'
+                                : 'The change applies at once.'
                         }
                     />
                 </>

@@ -4,14 +4,14 @@ import type { Option } from '../parts/form.tsx'
 
 const forCustomers: Record<string, Partial<Option>> = {
     name: { first: false },
-    target: { label: 'URL', hint: 'Each event is sent there, by POST unless you choose another method.' },
+    target: { label: 'URL', hint: 'Each event is sent to this URL, by POST unless you choose another method.' },
     target_is_secret: { first: false },
     description: { first: false },
-    from_now: { label: 'Only new events', hint: 'Otherwise you also get those that are still stored.' },
+    from_now: { label: 'Only new events', hint: 'Otherwise you also get the older events that are still stored.' },
     max_in_flight: { hint: 'At most 16.' },
     filter: {
         label: 'Event types',
-        hint: 'One a line, such as order.paid or order.*',
+        hint: 'One per line, such as order.paid or order.*',
         kind: 'types',
         usual: 'all',
         example: undefined,
@@ -42,7 +42,7 @@ export function SigningSecret({ secret }: { secret: string }) {
         <div class="one-field" role="group" aria-labelledby="signing">
             <b id="signing">Signing secret</b>
             <small class="soft">
-                Give it to your receiver now: it is not shown again. Requests are signed as Standard Webhooks.
+                Give this secret to your receiver now: it is not shown again. Requests are signed as Standard Webhooks.
             </small>
             <pre class="said">{secret}</pre>
             <span>

@@ -11,6 +11,7 @@ import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { useSearch, type Pairs, type Search } from '../state/found.ts'
+import { namePrefix } from '../state/names.ts'
 import { wholeAddress } from '../state/route.ts'
 import { may, session, term } from '../state/session.ts'
 import { curl, searchCommand } from '../words/command.ts'
@@ -46,7 +47,7 @@ function Looked(props: { search: Search; pairs: Pairs }) {
     if (search.looking.value) {
         return (
             <span class="soft" role="status">
-                {back === '' ? 'Looking…' : `Looked ${oldest ? 'up' : 'back'} to ${back}…`}
+                {back === '' ? 'Searching…' : `Searched ${oldest ? 'up' : 'back'} to ${back}…`}
             </span>
         )
     }
@@ -56,11 +57,11 @@ function Looked(props: { search: Search; pairs: Pairs }) {
             {rows === 0 ? '' : oldest ? ', the oldest first' : ', the newest first'}.{' '}
             {!search.more.value ? null : (
                 <>
-                    {back === '' ? '' : `Looked ${oldest ? 'up' : 'back'} to ${back}. `}
+                    {back === '' ? '' : `Searched ${oldest ? 'up' : 'back'} to ${back}. `}
                     <button type="button" class="link" onClick={() => void search.look()}>
-                        {back === '' ? 'Show more' : 'Look further'}
+                        {back === '' ? 'Show more' : 'Search further'}
                     </button>
-                    {back === '' || narrow ? '' : ' or add a topic or a time: then it is faster.'}
+                    {back === '' || narrow ? '' : ' or add a topic or a time for a faster search.'}
                 </>
             )}
         </span>
@@ -247,7 +248,7 @@ function Row(props: { message: MessageListed; columns: Set<Column>; gone: boolea
                     <DeliveryMark
                         key={delivery.publisher}
                         state={delivery.state}
-                        to={host(delivery.target)}
+                        to={namePrefix(delivery.publisher) + host(delivery.target)}
                     />
                 ))}
                 {!props.gone && message.deliveries_partial === true ? (
@@ -302,8 +303,8 @@ export function Found(props: { pairs: Pairs }) {
             )}
             {gone.size + search.others.value === 0 ? null : (
                 <p role="status">
-                    {gone.size === 0 ? '' : `${counted(gone.size, 'message')} no longer ${gone.size === 1 ? 'fits' : 'fit'}. `}
-                    {search.others.value === 0 ? '' : `${count(search.others.value)} more in between. `}
+                    {gone.size === 0 ? '' : `${counted(gone.size, 'message')} no longer ${gone.size === 1 ? 'matches' : 'match'}. `}
+                    {search.others.value === 0 ? '' : `${count(search.others.value)} more now match. `}
                     <button type="button" class="link" onClick={again}>
                         Search again
                     </button>

@@ -11,7 +11,7 @@ import { bytes, count } from '../words/number.ts'
 import { inboxKinds } from './options.ts'
 
 function Refusals({ of: refusals }: { of: Refusal[] }) {
-    if (refusals.length === 0) return <p class="soft">None, on any node, since this one has started.</p>
+    if (refusals.length === 0) return <p class="soft">No requests have been refused since this node started.</p>
     return (
         <Table
             label="Refused requests"
@@ -65,7 +65,7 @@ export function Inbox({ topic }: { topic: Topic }) {
         <>
             <section aria-labelledby="inbox">
                 <div class="head">
-                    <h2 id="inbox">Its inbox</h2>
+                    <h2 id="inbox">Inbox</h2>
                 </div>
                 {inboxTrouble(topic) === undefined ? null : (
                     <p class="notice" role="status">
@@ -73,7 +73,7 @@ export function Inbox({ topic }: { topic: Topic }) {
                     </p>
                 )}
                 <dl class="facts">
-                    <dt>Takes webhooks from</dt>
+                    <dt>Accepts webhooks from</dt>
                     <dd>{inboxKinds.find(([kind]) => kind === topic.inbox)?.[1]}</dd>
                     <dt>Address</dt>
                     <dd>
@@ -93,7 +93,7 @@ export function Inbox({ topic }: { topic: Topic }) {
                         <>
                             <dt>Since the leader’s start</dt>
                             <dd>
-                                {count(requests.stored)} stored, {count(requests.repeated)} repeated,{' '}
+                                {count(requests.stored)} stored, {count(requests.repeated)} duplicates,{' '}
                                 {count(requests.refused)} refused
                             </dd>
                         </>

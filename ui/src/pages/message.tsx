@@ -10,6 +10,7 @@ import { Age, Time } from '../parts/time.tsx'
 import { now } from '../state/clock.ts'
 import { lastFound } from '../state/found.ts'
 import { isForPage } from '../state/keys.ts'
+import { nameOf } from '../state/names.ts'
 import { useCluster } from '../state/overall.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
 import { go, wholeAddress } from '../state/route.ts'
@@ -44,7 +45,7 @@ function Way(props: { message: Message }) {
                 </small>
             </li>
             <li>
-                <small>Safe</small>
+                <small>Stored</small>
                 {copies === null
                     ? 'on disk'
                     : `on ${copies.length === 1 ? 'node' : 'nodes'} ${list(copies)}`}
@@ -53,14 +54,14 @@ function Way(props: { message: Message }) {
             <li>
                 <small>Delivered</small>
                 {wanted.length === 0
-                    ? term('to no present publisher')
+                    ? term('to no current publisher')
                     : `to ${done.length} of ${term(counted(wanted.length, 'publisher'))}`}
             </li>
             {first === undefined ? null : (
                 <li>
-                    <small>Waits for</small>
+                    <small>Waiting for</small>
                     <b>
-                        <bdi>{host(first.target)}</bdi>
+                        <bdi>{nameOf(first.publisher) ?? host(first.target)}</bdi>
                     </b>
                     <small>{waits.length > 1 ? `and ${counted(waits.length - 1, 'other')}` : ''}</small>
                 </li>
@@ -174,7 +175,7 @@ function Body(props: { message: Message; payload: string }) {
             </div>
             <Payload text={payload} topic={message.topic} asItCame={asItCame} />
             <p class="small soft">
-                {bytes(message.size)}, every digit as it was published.{' '}
+                The payload’s size is {bytes(message.size)}.{' '}
                 <button
                     type="button"
                     class="link"
@@ -270,7 +271,7 @@ export function MessagePage(props: { id: string }) {
                 <>
                     <h1 tabIndex={-1}>There is no message {props.id}</h1>
                     <p>
-                        It may be erased, or too old: settled messages are kept for some time only.{' '}
+                        The message may have been erased, or deleted when its retention ended.{' '}
                         <a href={`messages${queryText({ q: props.id })}`}>
                             Look for {props.id} in payloads
                         </a>

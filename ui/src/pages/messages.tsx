@@ -14,7 +14,7 @@ function SameNumber(props: { id: string }) {
     return (
         <p>
             There is also a <a href={`messages/${message.id}`}>message with the id {message.id}</a>, in the topic{' '}
-            <bdi>{message.topic}</bdi>. Below are those with this number in their payload.
+            <bdi>{message.topic}</bdi>. The messages below have this number in their payload.
         </p>
     )
 }
@@ -36,7 +36,7 @@ export function Messages() {
             <SearchBox />
             {id === undefined ? null : <SameNumber id={id} />}
             {text.toLowerCase() === text.toUpperCase() ? null : (
-                <p class="small soft">Upper and lower case must match: “ada” does not find “Ada”.</p>
+                <p class="small soft">The search is case-sensitive: “ada” does not find “Ada”.</p>
             )}
             {/* With its key nothing of one search, such as what is chosen, is left for the next. */}
             <Found key={query.toString()} pairs={[...query]} />

@@ -10,6 +10,7 @@ import { Time } from '../parts/time.tsx'
 import { Troubles } from '../parts/troubles.tsx'
 import { now, zone } from '../state/clock.ts'
 import { leaderless } from '../state/connection.ts'
+import { nameOf } from '../state/names.ts'
 import { useLongestWaiting, useTroubles } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { type Series, seriesOf, useStats } from '../state/series.ts'
@@ -53,7 +54,7 @@ function Numbers(props: { page: PublisherPage }) {
                     remark:
                         Math.abs(grows) < 0.5
                             ? 'steady'
-                            : `${grows > 0 ? 'grows' : 'drains'} by ${rate(Math.abs(grows))}/s`,
+                            : `${grows > 0 ? 'growing' : 'shrinking'} by ${rate(Math.abs(grows))}/s`,
                     tone: grows >= 0.5 && totals.backlog > 100 ? 'hold' : undefined,
                 },
                 {
@@ -61,7 +62,7 @@ function Numbers(props: { page: PublisherPage }) {
                     value: oldest === null ? '–' : age(now.value.getTime() - Date.parse(oldest)),
                     remark:
                         oldest === null
-                            ? 'nothing waits'
+                            ? 'nothing is waiting'
                             : `since ${moment(new Date(oldest), now.value, zone.value)}`,
                 },
                 ...(seesAll.value
@@ -94,7 +95,7 @@ function Numbers(props: { page: PublisherPage }) {
                         ) : (
                             <a href="dead">{count(totals.ambiguous)}</a>
                         ),
-                    remark: totals.ambiguous === 0 ? '' : 'to be decided',
+                    remark: totals.ambiguous === 0 ? '' : 'awaiting your decision',
                 },
             ]}
         />
@@ -138,7 +139,7 @@ function Subject(props: { of: Happened }) {
             of.topic === null || of.target === null ? (
                 <>{term('Publisher')} {of.publisher}</>
             ) : (
-                <Name publisher={{ topic: of.topic, target: of.target }} />
+                <Name publisher={{ name: nameOf(of.publisher), topic: of.topic, target: of.target }} />
             )
         return (
             <>
@@ -170,8 +171,7 @@ export function Overview() {
             </h1>
             {leaderless.value ? (
                 <p class="soft">
-                    Below is what node {session.value?.node} knows. It is updated as soon as a node
-                    leads.
+                    This page shows the local data of node {session.value?.node}, which may be out of date until a leader is elected.
                 </p>
             ) : null}
             <Loaded of={publishers}>{(page) => (page.totals.publishers === 0 ? <NoPublishers /> : <Numbers page={page} />)}</Loaded>

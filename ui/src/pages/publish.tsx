@@ -120,7 +120,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
             </datalist>
             <TextField
                 label="Payload"
-                hint="Any JSON. It is sent exactly as written here."
+                hint="The payload can be any JSON, and is sent exactly as written here."
                 fault={wrong === '' ? faultOf(problem, '/payload') : wrong}
                 required
                 rows={8}
@@ -132,7 +132,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 <summary>Attributes, key, time</summary>
                 <TextField
                     label="Attributes"
-                    hint="One a line, like kind: paid, or a JSON object"
+                    hint="Enter one attribute per line, such as “kind: paid”, or a JSON object."
                     fault={faultOf(problem, '/attributes')}
                     rows={Math.min(8, Math.max(2, attributes.split('\n').length))}
                     value={attributes}
@@ -140,14 +140,14 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 />
                 <TextField
                     label="Key"
-                    hint="Messages of one key can be delivered in their order."
+                    hint="Messages with the same key can be delivered in order."
                     fault={faultOf(problem, '/key')}
                     value={key}
                     onChange={setKey}
                 />
                 <TextField
                     label="Send at"
-                    hint="Now if empty; else like 17:05 or 2026-12-31T17:05."
+                    hint="Enter a time such as 17:05 or 2026-12-31T17:05, or leave it empty to send now."
                     fault={faultOf(problem, '/schedule_at')}
                     value={when}
                     onChange={setWhen}

@@ -21,12 +21,12 @@ function Errors(props: { publisher: One }) {
     return (
         <section aria-labelledby="errors">
             <div class="head">
-                <h2 id="errors">What went wrong in 24 hours</h2>
+                <h2 id="errors">Errors in the last 24 hours</h2>
             </div>
             <Loaded of={errors}>
                 {({ data }) =>
                     data.length === 0 ? (
-                        <p class="soft">Nothing.</p>
+                        <p class="soft">There were no errors.</p>
                     ) : (
                         <table class="stack">
                             <thead>
@@ -97,14 +97,14 @@ function SignsOriginal({ publisher }: { publisher: One }) {
 function HowItDelivers(props: { publisher: One }) {
     const { publisher } = props
     const orders = {
-        none: 'none: whatever is ready goes out',
+        none: 'none: messages may arrive in any order',
         key: `by key${publisher.parked === 0 ? '' : `: ${counted(publisher.parked, 'message')} ${publisher.parked === 1 ? 'waits' : 'wait'} behind another`}`,
-        strict: 'one after the other',
+        strict: 'strict: all messages arrive in order',
     }
     const seconds = (value: number): string => duration(value * 1000)
     const facts: [string, string][] = [
         [
-            'Waits',
+            'Retry delay',
             `${seconds(publisher.seconds_retry)} after a failure, then longer each time, ${seconds(publisher.retry_max_seconds)} at most`,
         ],
         [
@@ -114,19 +114,19 @@ function HowItDelivers(props: { publisher: One }) {
         [
             'Keeps dead letters',
             publisher.dead_letter_seconds === null
-                ? 'until a person decides'
+                ? 'until you send them again or discard them'
                 : `for ${seconds(publisher.dead_letter_seconds)}`,
         ],
         ['Order', orders[publisher.ordering]],
         [
-            'When ambiguous',
-            publisher.guarantee === 'at_least_once' ? 'sends it again' : 'asks a person',
+            'If arrival is uncertain',
+            publisher.guarantee === 'at_least_once' ? 'sends the message again' : 'holds the message until you decide',
         ],
     ]
     return (
         <section aria-labelledby="how">
             <div class="head">
-                <h2 id="how">How it delivers</h2>
+                <h2 id="how">Delivery settings</h2>
                 <a href={`publishers/${publisher.id}/settings`}>All settings</a>
             </div>
             <dl class="facts">
@@ -178,7 +178,7 @@ function History(props: { happened: Happened[] }) {
                             <td class="when soft">
                                 <Time at={one.at} />
                             </td>
-                            <td>{happenedTo(one).replace(/^./, (letter) => letter.toUpperCase())}</td>
+                            <td>{happenedTo(one).replace(/^was /, '').replace(/^./, (letter) => letter.toUpperCase())}</td>
                             <td class="number soft">
                                 <bdi>{one.who === 'anonymous' ? '' : one.who}</bdi>
                             </td>

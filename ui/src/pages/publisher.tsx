@@ -50,7 +50,7 @@ function Before(props: { publisher: One; happened: Happened[] }) {
     if (change === undefined) return null
     return (
         <p>
-            {duration(since - Date.parse(change.at))} before, <bdi>{change.who ?? 'somebody'}</bdi>{' '}
+            {duration(since - Date.parse(change.at))} before this began, <bdi>{change.who ?? 'somebody'}</bdi>{' '}
             {may('operate') ? (
                 <a href={`publishers/${props.publisher.id}/changes`}>changed its settings</a>
             ) : (
@@ -104,7 +104,7 @@ function Verdict(props: { publisher: One; happened: Happened[] }) {
                         <small class="soft" role="status">
                             {Date.parse(next) <= now.value.getTime() || again === 'trying now'
                                 ? 'trying now'
-                                : `${again}by itself in ${duration(Math.ceil((Date.parse(next) - now.value.getTime()) / 1000) * 1000)}`}
+                                : `${again}next attempt in ${duration(Math.ceil((Date.parse(next) - now.value.getTime()) / 1000) * 1000)}`}
                         </small>
                     )}
                 </div>
@@ -134,7 +134,7 @@ function Numbers(props: { publisher: One }) {
                             ? ''
                             : Math.abs(grows) < 0.1
                               ? 'steady'
-                              : `${grows > 0 ? 'grows' : 'drains'} by ${rate(Math.abs(grows))}/s`,
+                              : `${grows > 0 ? 'growing' : 'shrinking'} by ${rate(Math.abs(grows))}/s`,
                     tone: grows >= 0.1 && publisher.state !== 'active' ? 'hold' : undefined,
                 },
                 {
@@ -147,7 +147,7 @@ function Numbers(props: { publisher: One }) {
                         ),
                     remark:
                         publisher.oldest_undelivered_at === null ? (
-                            'nothing waits'
+                            'nothing is waiting'
                         ) : (
                             <a
                                 href={`messages${queryText({ publisher: publisher.id, state: ['pending', 'retrying'], order: 'oldest' })}`}
@@ -171,7 +171,7 @@ function Numbers(props: { publisher: One }) {
                             ? 'one at a time'
                             : publisher.latency_ms == null
                               ? ''
-                              : `take ${duration(publisher.latency_ms)} each`,
+                              : `${duration(publisher.latency_ms)} per request`,
                 },
                 {
                     name: 'Dead letters',
@@ -197,7 +197,7 @@ function Numbers(props: { publisher: One }) {
                                       {count(publisher.ambiguous)}
                                   </a>
                               ),
-                              remark: 'to be decided',
+                              remark: 'awaiting your decision',
                           },
                       ]),
             ]}
@@ -226,7 +226,7 @@ function Buttons(props: { publisher: One }) {
             )}
             {publisher.dead === 0 ? null : (
                 <button type="button" onClick={() => setOpen('dead')}>
-                    Send {count(publisher.dead)} dead again…
+                    Send {counted(publisher.dead, 'dead letter')} again…
                 </button>
             )}
             <a class="button" href={`publishers/${publisher.id}/replay`}>
@@ -284,7 +284,7 @@ export function PublisherPage(props: { id: string; tab: string }) {
                             {one.host === undefined || !may('operate') ? null : (
                                 <>
                                     {' · '}
-                                    <a href={hostPage(one.host)}>All of this host</a>
+                                    <a href={hostPage(one.host)}>All publishers of this host</a>
                                 </>
                             )}
                         </p>

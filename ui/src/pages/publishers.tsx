@@ -66,8 +66,8 @@ export function Publishers() {
                 <input
                     class="field"
                     type="search"
-                    aria-label="Filter by name, number, topic, target or description"
-                    placeholder="Name, number, topic or target"
+                    aria-label="Filter by name, id, topic, target or description"
+                    placeholder="Name, id, topic or target"
                     value={asked.q ?? ''}
                     onInput={(event) => {
                         change({ q: event.currentTarget.value }, true)
@@ -150,7 +150,7 @@ export function Publishers() {
                             <p class="soft">
                                 {term(counted(page.totals.publishers + rowsOf(page).length - page.data.length, 'publisher'))}
                                 {filtered ? ' found' : ''}
-                                {asked.sort === 'id' ? ', in the order of their numbers' : ', the longest wait first'}.{' '}
+                                {asked.sort === 'id' ? ', sorted by id' : ', sorted by their oldest waiting message'}.{' '}
                                 {asked.cursor === null ? null : (
                                     <>
                                         <button type="button" class="link" onClick={() => change({})}>

@@ -232,7 +232,7 @@ export function Reference() {
                 <a href="openapi.json">openapi.json</a>
             </div>
             <p class="lead">
-                Everything on these pages is done by this API, and any program can do the same.
+                The web admin uses only this API, so your programs can do everything that it does.
             </p>
             <div class="filters" role="search">
                 <input

@@ -31,7 +31,7 @@ export function ReplayForm(props: { id: string }) {
     const [asked, setAsked] = useState<Selection | undefined>()
     const start = readSpan(from, now.value, zone.value)
     const end = readSpan(to, now.value, zone.value)
-    const hint = 'Like 17:05, tuesday or 2026-12-15T17:05'
+    const hint = 'Enter a time such as 17:05, tuesday or 2026-12-15T17:05'
     const wrong = (text: string, span: unknown): string =>
         text.trim() !== '' && span === undefined ? `${hint}.` : ''
     return (
@@ -52,8 +52,8 @@ export function ReplayForm(props: { id: string }) {
                         </h1>
                     </div>
                     <p>
-                        A replay sends settled messages again, along with new ones and under their
-                        old ids. You see how many there are before anything is sent.
+                        A replay sends finished messages again, such as delivered ones or dead letters. The messages keep their ids.
+                        You see how many messages match before anything is sent.
                     </p>
                     <form
                         class="form"
@@ -78,7 +78,7 @@ export function ReplayForm(props: { id: string }) {
                         />
                         <TextField
                             label="Until"
-                            hint="Now, if empty"
+                            hint="Leave it empty to include everything up to now"
                             fault={wrong(to, end)}
                             value={to}
                             onChange={setTo}
@@ -103,7 +103,7 @@ export function ReplayForm(props: { id: string }) {
                         </fieldset>
                         <div class="actions">
                             <button type="submit" class="main" disabled={chosen.size === 0}>
-                                Count them…
+                                Count messages…
                             </button>
                         </div>
                     </form>

@@ -7,6 +7,7 @@ import { Loaded } from '../parts/loaded.tsx'
 import { State } from '../parts/mark.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
+import { namePrefix } from '../state/names.ts'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
 import { may, term } from '../state/session.ts'
@@ -15,9 +16,9 @@ import { place } from '../words/target.ts'
 
 const limit = 50
 const held: Record<string, string> = {
-    paused: 'waits: the publisher is paused',
-    circuit_open: 'waits: the target fails, the circuit breaker is open',
-    throttled: 'slower: the target asked to wait',
+    paused: 'The replay is waiting, because the publisher is paused.',
+    circuit_open: 'The replay is waiting, because the target is failing.',
+    throttled: 'The replay is slowed by a rate limit.',
 }
 
 function Row(props: { replay: Replay; refresh: () => void }) {
@@ -36,13 +37,14 @@ function Row(props: { replay: Replay; refresh: () => void }) {
                     </State>
                 ) : (
                     <State mark="dash" tone="soft">
-                        Stopped
+                        Cancelled
                     </State>
                 )}
             </td>
             <td class="wide">
                 <a href={`publishers/${replay.publisher}`}>
                     <b>
+                        {namePrefix(replay.publisher)}
                         <bdi>{replay.topic}</bdi> →{' '}
                         <bdi>
                             {replay.target == null
@@ -54,8 +56,8 @@ function Row(props: { replay: Replay; refresh: () => void }) {
                 <span class="why">
                     <bdi>{term(askedFor(replay, now.value, zone.value))}</bdi>
                 </span>
-                {state === null || held[state.state] === undefined ? null : (
-                    <span class="why hold">{term(`It ${held[state.state] ?? ''}.`)}</span>
+                {replay.state !== 'running' || replay.action !== 'send' || state === null || held[state.state] === undefined ? null : (
+                    <span class="why hold">{term(held[state.state] ?? '')}</span>
                 )}
             </td>
             <td>
@@ -75,7 +77,7 @@ function Row(props: { replay: Replay; refresh: () => void }) {
                             props.refresh()
                         }}
                     >
-                        Stop
+                        Cancel replay
                     </ActionButton>
                 ) : null}
             </td>
@@ -101,8 +103,8 @@ export function Replays() {
                 {(page) =>
                     page.data.length === 0 ? (
                         <p class="empty">
-                            {query.has('cursor') ? 'There are no older ones.' : 'None yet.'} A replay sends messages again that were delivered, died or were
-                            discarded: choose <b>Replay…</b> on the page of your{' '}
+                            {query.has('cursor') ? 'There are no older replays.' : 'There are no replays yet.'} A replay
+                            sends delivered, dead or discarded messages again. To start one, choose <b>Replay…</b> on the page of your{' '}
                             <a href="publishers">{term('publisher')}</a>.
                         </p>
                     ) : (
@@ -112,7 +114,7 @@ export function Replays() {
                                     <tr>
                                         <th scope="col">State</th>
                                         <th scope="col" class="most">
-                                            {term('Publisher, and what is sent')}
+                                            {term('Publisher and messages')}
                                         </th>
                                         <th scope="col">Progress</th>
                                         <th scope="col" class="number">
@@ -122,7 +124,7 @@ export function Replays() {
                                             By
                                         </th>
                                         <th scope="col">
-                                            <span class="hidden">Stop</span>
+                                            <span class="hidden">Cancel replay</span>
                                         </th>
                                     </tr>
                                 </thead>

@@ -106,7 +106,7 @@ export function Settings(props: { publisher: Publisher }) {
                     onClose={() => setRotating(false)}
                 >
                     <p>
-                        The old secret signs for one more day. After that the receiver refuses all
+                        Requests are also signed with the old secret for one more day. After that the receiver refuses all
                         requests, unless you have given it the new one.
                     </p>
                 </ActionDialog>
@@ -120,7 +120,7 @@ export function Settings(props: { publisher: Publisher }) {
                         refreshAll('api/publishers')
                     }}
                 >
-                    Give it to the receiver now: it is not shown again.
+                    Give this secret to the receiver now: it is not shown again.
                     {publisher.secret === null
                         ? ''
                         : ' For a day, requests are signed with the old one, too.'}
@@ -131,8 +131,8 @@ export function Settings(props: { publisher: Publisher }) {
                     title={`Delete ${publisherName(publisher)}?`}
                     loses={term(
                         lost === 0
-                            ? 'Nothing waits for it, and it has no dead letters. The messages stay in the topic, without the record of their deliveries there.'
-                            : `${losses(publisher)} ${lost === 1 ? 'message' : 'messages'} will not be delivered there, and can’t be sent again.`,
+                            ? 'The publisher has no waiting messages and no dead letters. Its delivery history is deleted, but the messages stay in the topic.'
+                            : `${losses(publisher)} ${lost === 1 ? 'message' : 'messages'} will not be delivered to this target, and can’t be sent again.`,
                     )}
                     word={lost > typedBeyond ? publisher.topic : undefined}
                     query={lost === 0 && level >= settledLevel ? { if_settled: 'true' } : {}}

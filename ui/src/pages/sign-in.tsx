@@ -43,7 +43,7 @@ function TokenForm() {
             </button>
             {problem?.status === 401 ? (
                 <p class="trouble" role="alert">
-                    This token is not known here. Is it of another cluster, has it expired, or was it revoked?
+                    This token is not valid. It may have expired, have been revoked, or belong to another cluster.
                 </p>
             ) : (
                 <Trouble problem={problem} />
@@ -77,10 +77,10 @@ export function SignIn() {
                 </h1>
                 <TokenForm />
                 <details>
-                    <summary>Where do I get one?</summary>
+                    <summary>Where do I get a token?</summary>
                     <p>
-                        From whoever runs this cluster. With the role admin, one is made on the page{' '}
-                        <b>Tokens</b> or by
+                        Ask the operator of this cluster. An admin can create a token on the page{' '}
+                        <b>Tokens</b>, or with this command:
                     </p>
                     <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
                 </details>

@@ -17,8 +17,8 @@ const roles: [Token['role'], string][] = [
     ['publish', 'publish: may publish messages, nothing else'],
     ['pull', 'pull: may fetch the requests of its pull:// targets, nothing else'],
     ['subscribe', 'subscribe: a customer, who may see some topics and manage their HTTP publishers'],
-    ['read', 'read: may see everything but tokens and audit'],
-    ['operate', 'operate: may also change topics and publishers, send and discard'],
+    ['read', 'read: may see everything but tokens and the audit log'],
+    ['operate', 'operate: may also change topics and publishers, and send or discard messages'],
     ['admin', 'admin: may do everything'],
 ]
 
@@ -60,7 +60,7 @@ export function NewToken() {
                 newToken.value = undefined
             }}
         >
-            Copy it now: it is not stored, and not shown again.
+            Copy the token now: it is not stored, and not shown again.
             {made.role !== 'subscribe' ? null : (
                 <>
                     {' '}
@@ -100,7 +100,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                 <>
                     <TextField
                         label="Name"
-                        hint="Of the person or program: the audit shows it."
+                        hint="The name of the person or program, which appears in the audit log."
                         fault={faultOf(problem, '/name')}
                         required
                         autofocus
@@ -134,7 +134,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                     )}
                     <TextField
                         label="Topics"
-                        hint={`Only these, with blanks between them.${role === 'subscribe' ? '' : ' Empty: all.'}`}
+                        hint={`Limit the token to these topics, separated by spaces.${role === 'subscribe' ? '' : ' Leave the field empty to allow all topics.'}`}
                         fault={faultOf(problem, '/topics')}
                         value={topics}
                         onChange={setTopics}
@@ -172,7 +172,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
     const [seconds, setSeconds] = useState(86_400)
     return (
         <ActionDialog
-            title={`Rotate ${name}?`}
+            title={`Rotate the token “${name}”?`}
             onClose={props.onClose}
             button="Rotate"
             action={async () => {
@@ -187,7 +187,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                 props.onDone()
             }}
         >
-            <p>It gets a new secret, which is shown once. Its name, role, topics and expiry stay.</p>
+            <p>The token gets a new secret, which is shown once. Its name, role, topics and expiry do not change.</p>
             <Field label="The old secret stops working">
                 <select
                     class="field"
@@ -211,7 +211,7 @@ function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }
     const { token } = props
     return (
         <ActionDialog
-            title={`Revoke ${token.name}?`}
+            title={`Revoke the token “${token.name}”?`}
             onClose={props.onClose}
             grave
             button="Revoke"
@@ -221,9 +221,9 @@ function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }
             }}
         >
             <p>
-                Whoever uses it is refused at once, on every node.
+                Requests with this token are refused at once, on every node.
                 {session.value?.name === token.name
-                    ? ' It is the one that you are signed in with: you will be signed out.'
+                    ? ' You are signed in with this token, so you will be signed out.'
                     : ''}
             </p>
         </ActionDialog>
@@ -252,10 +252,10 @@ export function Tokens() {
                 {(page) =>
                     page.data.length === 0 ? (
                         <p class="empty">
-                            None yet.{' '}
+                            There are no tokens yet.{' '}
                             {session.value?.needed === true
                                 ? ''
-                                : 'Everybody who reaches a node may do everything, until there is one: from then on each request needs a token. The first one is an admin’s. '}
+                                : 'Anyone who can reach a node has full access. Once you create a token, every request needs one. The first token must have the role admin. '}
                         </p>
                     ) : (
                         <table class="stack" aria-label="Tokens">
@@ -287,7 +287,7 @@ export function Tokens() {
                                             {token.overlap_ends_at == null ? null : (
                                                 <small class="soft">
                                                     {' '}
-                                                    The old secret ends <Time at={token.overlap_ends_at} />
+                                                    The old secret is valid until <Time at={token.overlap_ends_at} />
                                                 </small>
                                             )}
                                         </td>
@@ -334,7 +334,7 @@ export function Tokens() {
                 }
             </Loaded>
             <p class="soft">
-                Tokens of the node’s own file, <code>--api-tokens-file</code>, are not listed here.
+                Tokens from the node’s token file, <code>--api-tokens-file</code>, are not listed here.
             </p>
             {making ? (
                 <New

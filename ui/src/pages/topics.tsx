@@ -11,6 +11,7 @@ import { Mark } from '../parts/mark.tsx'
 import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers.tsx'
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
+import { nameOf } from '../state/names.ts'
 import { heldUp, useLongestWaiting, useTroubles } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { isCustomer, may, seesAll, term } from '../state/session.ts'
@@ -44,7 +45,7 @@ function Recovery({ of: recovery }: { of: Topic['recovery'] }) {
 }
 
 const nearLimit: Record<Topic['when_full'], string> = {
-    forget_settled: 'removes the oldest settled messages early',
+    forget_settled: 'removes the oldest delivered or discarded messages early',
     drop_oldest: 'removes the oldest messages, even undelivered ones',
     refuse: 'removes nothing early',
 }
@@ -61,9 +62,9 @@ function Fullness({ of: topic }: { of: Topic }) {
             {topic.when_full === 'drop_oldest'
                 ? 'This topic is nearly full: its oldest messages are dropped, even undelivered ones.'
                 : 'This topic is nearly full: messages that do not fit are refused. '}
-            {topic.when_full === 'refuse' && 'Raise its limit, or let it remove settled messages early.'}
+            {topic.when_full === 'refuse' && 'Raise its quota, or let it remove delivered messages early.'}
             {topic.when_full === 'forget_settled' &&
-                'Raise its limit, or deliver or discard its backlog and dead letters.'}
+                'Raise its quota, or deliver or discard its backlog and dead letters.'}
         </p>
     )
 }
@@ -80,11 +81,11 @@ function useMatters(): Map<string | null, Matter> {
     const page = useLongestWaiting().data.value
     const matters = new Map<string | null, Matter>()
     for (const { publisher, standing } of heldUp(page).reverse()) {
-        matters.set(publisher.topic, { ...standing, text: `${host(publisher.target)}: ${standing.word}` })
+        matters.set(publisher.topic, { ...standing, text: `${publisher.name ?? host(publisher.target)}: ${standing.word}` })
     }
     for (const trouble of troubles.reverse()) {
         const target = page?.data.find(({ id }) => id === trouble.publisher)?.target
-        const text = `${target === undefined ? '' : `${host(target)}: `}${term(trouble.text)}`
+        const text = `${target === undefined ? '' : `${nameOf(trouble.publisher ?? 0) ?? host(target)}: `}${term(trouble.text)}`
         matters.set(trouble.topic, { ...looks[trouble.severity], text })
     }
     return matters
@@ -239,7 +240,7 @@ function Publishers(props: { topic: string; hasInbox: boolean }) {
     return (
         <section aria-labelledby="publishers">
             <div class="head">
-                <h2 id="publishers">{term('Its publishers')}</h2>
+                <h2 id="publishers">{term('Publishers')}</h2>
                 {may('subscribe') ? (
                     <a href={`publishers/new${queryText({ topic: props.topic })}`}>{term('New publisher')}</a>
                 ) : null}
@@ -281,7 +282,7 @@ function DeleteTopic({ topic, onClose }: { topic: Topic; onClose: () => void }) 
     return (
         <Delete
             title={`Delete topic ${topic.name}?`}
-            loses={`${goes} are deleted with it. ${lost === '' ? '' : `Not delivered so far: ${lost}. `}This can’t be undone.`}
+            loses={`${goes} are deleted with the topic. ${lost === '' ? '' : `Not delivered so far: ${lost}. `}This can’t be undone.`}
             counting={totals === undefined}
             word={topic.name}
             path={`api/topics/${encodeURIComponent(topic.name)}`}
@@ -351,7 +352,7 @@ export function TopicPage(props: { name: string }) {
                                 value: bytes(one.bytes),
                                 remark:
                                     one.max_backlog_bytes === null
-                                        ? 'no limit of its own'
+                                        ? 'no quota'
                                         : `of ${bytes(one.max_backlog_bytes)}`,
                             },
                             { name: 'Scheduled', value: count(one.scheduled) },
@@ -372,29 +373,29 @@ export function TopicPage(props: { name: string }) {
                                     <dd>
                                         <bdi>{one.origin_host}</bdi>
                                     </dd>
-                                    <dt>Fetches from it</dt>
+                                    <dt>Polls the origin host</dt>
                                     <dd>
                                         <Recovery of={one.recovery} />
                                     </dd>
                                 </>
                             )}
-                            <dt>Keeps settled messages</dt>
+                            <dt>Retention</dt>
                             <dd>
                                 {one.retention_seconds === null
                                     ? isCustomer.value
-                                        ? 'for the usual time'
-                                        : 'as the node is set'
+                                        ? 'the default'
+                                        : 'the node’s default'
                                     : duration(one.retention_seconds * 1000)}
                             </dd>
                             {one.max_backlog_bytes !== null && (
                                 <>
-                                    <dt>Near its size limit</dt>
+                                    <dt>Near its quota</dt>
                                     <dd>{nearLimit[one.when_full]}</dd>
                                 </>
                             )}
-                            <dt>{term('Publishers at most')}</dt>
+                            <dt>{term('Maximum publishers')}</dt>
                             <dd>
-                                {one.max_publishers ?? (isCustomer.value ? 20 : '20 for the role subscribe')}
+                                {one.max_publishers ?? (isCustomer.value ? 20 : '20 for customers, otherwise no limit')}
                             </dd>
                             <dt>Indexed fields</dt>
                             <dd>

@@ -72,7 +72,7 @@ export function ActionButton(props: ButtonProps) {
                 class={props.kind}
                 disabled={props.disabled === true || leaderless.value}
                 aria-busy={busy}
-                title={leaderless.value ? 'No node leads: nothing can be changed now' : props.title}
+                title={leaderless.value ? 'Nothing can be changed while the cluster has no leader' : props.title}
                 onClick={() => {
                     if (!busy) void run(props.action)
                 }}

@@ -50,7 +50,7 @@ export function withoutSecrets(options: Option[], body: Record<string, unknown>)
     return Object.fromEntries(
         Object.entries(body).map(([name, value]) => [
             name,
-            value !== null && secret(name) ? 'another one' : value,
+            value !== null && secret(name) ? 'a new value' : value,
         ]),
     )
 }

@@ -32,7 +32,7 @@ export function Links(props: { topic: string }) {
     return (
         <section aria-labelledby="sites">
             <div class="head">
-                <h2 id="sites">Sites that send to it</h2>
+                <h2 id="sites">Sites that send to this topic</h2>
             </div>
             <Table
                 label="Sites"
@@ -66,7 +66,7 @@ export function Links(props: { topic: string }) {
                             <State of={link.state} />
                             {link.loss_at === null ? null : (
                                 <>
-                                    ; could not replay all that was lost here <Time at={link.loss_at} />
+                                    ; could not resend all the messages that this centre lost <Time at={link.loss_at} />
                                 </>
                             )}
                         </td>

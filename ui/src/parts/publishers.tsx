@@ -7,6 +7,7 @@ import { useResource } from '../state/resource.ts'
 import { askSupport, forReader, isCustomer, may, seesAll, term } from '../state/session.ts'
 import { count } from '../words/number.ts'
 import { standing } from '../words/reason.ts'
+import { reworded } from '../words/wording.ts'
 import { State } from './mark.tsx'
 import { NameLink } from './name.tsx'
 import { Age } from './time.tsx'
@@ -16,7 +17,7 @@ export function PublisherHead() {
         <>
             <th scope="col">State</th>
             <th scope="col" class="most">
-                {term('Publisher, and why')}
+                {term('Publisher and diagnosis')}
             </th>
             <th scope="col" class="number">
                 Waiting
@@ -47,7 +48,7 @@ export function PublisherCells(props: { publisher: Publisher }) {
                 )}
                 {stands.why === '' ? null : (
                     <span class="why">
-                        <bdi>{forReader(stands.why, `${term(publisher.diagnosis?.text ?? '')} ${askSupport}`)}</bdi>
+                        <bdi>{forReader(stands.why, `${term(reworded(publisher.diagnosis?.text ?? ''))} ${askSupport}`)}</bdi>
                     </span>
                 )}
             </td>
@@ -84,8 +85,7 @@ export function NoPublishers(props: { topic?: string; hasInbox?: boolean }) {
     return (
         <div class="empty">
             <p>
-                {term(seesAll.value || props.topic !== undefined ? 'No publishers yet.' : 'No publishers in your token’s topics yet.')} One
-                sends each message of a topic to a URL.
+                {term(seesAll.value || props.topic !== undefined ? 'No publishers yet.' : 'No publishers in your token’s topics yet.')} {term('A publisher')} sends each message of a topic to a URL.
             </p>
             {may('subscribe') ? (
                 <>

@@ -15,7 +15,7 @@ export function SecretOnce(props: {
             <div class="actions">
                 <Copy text={props.secret}>Copy</Copy>
                 <button type="button" class="main" onClick={props.onClose}>
-                    I have it
+                    I have saved it
                 </button>
             </div>
         </Dialog>

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { HostDialog, type HostAction } from '../actions/host.tsx'
 import type { HostTrouble, Trouble, TroubleList } from '../api/schema.ts'
 import { now } from '../state/clock.ts'
+import { nameOf } from '../state/names.ts'
 import { askSupport, forReader, isCustomer, may, term } from '../state/session.ts'
 import { age } from '../words/duration.ts'
 import { looks, subjectOf } from '../words/health.ts'
@@ -17,12 +18,13 @@ const shownOfKind = 5
 interface Asked {
     host: string
     action: HostAction
+    pausedLike: number
 }
 
 const remedies: Partial<Record<Trouble['kind'], [HostAction, string]>> = {
-    publisher_stuck: ['pause', 'Pause…'],
+    publisher_stuck: ['pause', 'Pause this host…'],
     publisher_paused: ['resume', 'Resume…'],
-    dead_letters: ['replay', 'Send again…'],
+    dead_letters: ['replay', 'Send this host’s dead letters again…'],
 }
 
 function pageOf(trouble: Pick<Trouble, 'kind' | 'publisher' | 'topic'>): string {
@@ -74,7 +76,7 @@ function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => v
     const [action, words] = remedies[trouble.kind] ?? []
     const remedy =
         action === undefined || isOne || !may('operate') ? null : (
-            <button type="button" class="link" onClick={() => ask({ host, action })}>
+            <button type="button" class="link" onClick={() => ask({ host, action, pausedLike: trouble.publisher })}>
                 {words}
             </button>
         )
@@ -84,7 +86,7 @@ function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => v
                 <b>
                     <bdi>{host}</bdi>
                 </b>
-                {isOne ? ` (${trouble.topic})` : ''}
+                {isOne ? ` (${nameOf(trouble.publisher) ?? trouble.topic})` : ''}
             </a>
             : {term(isOne ? trouble.text : `${trouble.cause}.`)} {term(extent(trouble))}
             {lasting(trouble.since)}.
@@ -114,7 +116,7 @@ function Kind(props: { list: TroubleList; of: TroubleList['counts'][number]; ask
     return (
         <>
             {hosts.map((one) => (
-                <Host key={`${one.host} ${one.cause}`} trouble={one} ask={props.ask} />
+                <Host key={`${one.host} ${one.cause} ${one.kind === 'publisher_paused' ? one.publisher : ''}`} trouble={one} ask={props.ask} />
             ))}
             {shown.map((one) => (
                 <One key={one.subject} trouble={one} list={list} />

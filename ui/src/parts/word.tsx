@@ -8,7 +8,7 @@ export function useWord(word: string | undefined): { field: preact.ComponentChil
     const field = (
         <label class="line">
             <span>
-                Type <b>{word}</b> to go on
+                Type <b>{word}</b> to confirm
             </span>
             <input
                 class="field"

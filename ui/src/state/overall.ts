@@ -1,11 +1,13 @@
 /* What every page says of the whole: the cluster, its troubles,
  * and which publishers are held up. */
 import { effect } from '@preact/signals'
-import type { Cluster, PublisherPage, TroubleList } from '../api/schema.ts'
+import type { Cluster, PublisherPage, Trouble, TroubleList } from '../api/schema.ts'
 import { health, refusal, type Health } from '../words/health.ts'
 import { standing } from '../words/reason.ts'
+import { reworded, withWording } from '../words/wording.ts'
 import { now, zone } from './clock.ts'
 import { leaderless, lostSince } from './connection.ts'
+import { longestWaiting, withNames } from './names.ts'
 import { resource, useResource, type Freshness } from './resource.ts'
 import { isCustomer, may, seesAll } from './session.ts'
 
@@ -13,7 +15,18 @@ const clusterFresh: Freshness = { poll: true, anyNode: true }
 
 /** How many of the held-up publishers are asked for: who has more has one
  * trouble, not hundreds. */
-const heldLimit = 100
+
+/** A trouble that is shown with its host needs no name in its subject. */
+function forPeople(trouble: Trouble, isGrouped: boolean): Trouble {
+    const { text, advice, subject, detail } = withWording(trouble)
+    return {
+        ...trouble,
+        subject: isGrouped && !isCustomer.value ? subject : withNames(subject),
+        text: withNames(text),
+        advice: withNames(advice),
+        detail: trouble.kind === 'definitions' && detail !== null ? withNames(detail) : detail,
+    }
+}
 
 export function useCluster() {
     return useResource<Cluster>('api/cluster', {}, clusterFresh)
@@ -23,7 +36,7 @@ export function useCluster() {
 export function useLongestWaiting() {
     return useResource<PublisherPage>(
         'api/publishers',
-        { sort: 'oldest_undelivered_at', limit: heldLimit },
+        longestWaiting,
         { poll: true, on: ['publisher', 'circuit', 'dead', 'topic'] },
     )
 }
@@ -41,7 +54,10 @@ export function heldUp(page: PublisherPage | undefined) {
 /** Follows the node's list of troubles; undefined: it gives none now. */
 export function useTroubles(): TroubleList | undefined {
     const troubles = useResource<TroubleList>('api/troubles', {}, { poll: true, on: ['publisher', 'circuit', 'topic'] })
-    return troubles.problem.value === undefined ? troubles.data.value : undefined
+    const list = troubles.problem.value === undefined ? troubles.data.value : undefined
+    if (list === undefined) return undefined
+    const hosts = list.hosts?.map((one) => ({ ...withWording(one), cause: reworded(one.cause) })) ?? []
+    return { ...list, hosts, data: list.data.map((one) => forPeople(one, hosts.some(({ kind }) => kind === one.kind))) }
 }
 
 const leaderWaitMs = 500

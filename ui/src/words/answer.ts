@@ -37,7 +37,7 @@ const phrases: Record<number, string> = {
 const causes: Record<string, string> = {
     timeout: 'Timeout',
     connect: 'No connection',
-    dns: 'Unknown name',
+    dns: 'Host not found',
     tls: 'No secure connection',
     policy: 'Address not allowed',
     protocol: 'Not HTTP',

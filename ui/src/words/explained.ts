@@ -17,9 +17,9 @@ function nth(number: number): string {
 /** Says how a settled delivery ended. */
 export function settled(delivery: Delivery, message: Message): string {
     if (delivery.state !== 'delivered' || delivery.processed_at === null) {
-        return `It is ${delivery.state}.`
+        return `The message is ${delivery.state}.`
     }
-    if (delivery.history?.at(-1)?.class != null) return 'Delivered. A later replay failed, and was stopped.'
+    if (delivery.history?.at(-1)?.class != null) return 'Delivered. A later replay failed, and was cancelled.'
     const from = Date.parse(message.schedule_at ?? message.received_at)
     const took = Date.parse(delivery.processed_at) - from
     const after = delivery.replay === null && took >= 0 ? `, after ${duration(took)}` : ''
@@ -42,26 +42,26 @@ export function explained(
         if (why.next_attempt_at === null) return ''
         const left = Date.parse(why.next_attempt_at) - now.getTime()
         return left <= 0
-            ? ' It is tried now.'
+            ? ' The next attempt is due now.'
             : left < 100_000
               ? ` The next attempt is due in ${duration(Math.ceil(left / 1000) * 1000)}.`
               : ` The next attempt is due at ${at(why.next_attempt_at)}.`
     }
     const error = details.error ?? details.last_error ?? delivery.last_error
-    const said = error == null ? 'it failed' : outcome(error.status, error.class).join(' ').trim()
+    const said = error == null ? 'unknown error' : outcome(error.status, error.class).join(' ').trim()
     const ahead =
         details.ahead === undefined || details.ahead === 0
             ? ''
-            : ` ${counted(details.ahead, 'message')} ${details.ahead === 1 ? 'is' : 'are'} before it.`
+            : ` ${counted(details.ahead, 'message')} ${details.ahead === 1 ? 'is' : 'are'} ahead of it in the queue.`
     switch (why.reason) {
         case 'delivered':
             return settled(delivery, message)
         case 'queued':
-            return `It is about to be sent.${ahead}`
+            return `The message is about to be sent.${ahead}`
         case 'in_flight':
-            return `It is on its way to ${target}: the response is still to come.`
+            return `The message was sent to ${target}, which has not responded yet.`
         case 'filtered':
-            return `It was filtered out${details.clause == null ? '' : `: ${details.clause}`}.`
+            return `The publisher’s filter excludes the message${details.clause == null ? '' : `: ${details.clause}`}.`
         case 'waiting_for_order':
         case 'waiting_for_key': {
             const key = details.key === undefined ? '' : ` of key ${details.key}`
@@ -69,38 +69,38 @@ export function explained(
                 details.blocking_message === undefined
                     ? 'another message'
                     : `message ${details.blocking_message}`
-            return `It waits for ${blocking}${key}, which must be settled first.${ahead}`
+            return `Delivery is ordered, so ${blocking}${key} must be delivered or discarded first.${ahead}`
         }
         case 'rate_limited':
-            return `It waits because the publisher sends no faster than its limit.${ahead}`
+            return `The message is delayed by a rate limit.${ahead}`
         case 'retry_after':
-            return `${target} asked to wait.${next()}`
+            return `${target} has asked for a delay.${next()}`
         case 'backing_off':
-            return `The last attempt had ${said}.${next()}`
+            return `The last attempt failed: ${said}.${next()}`
         case 'circuit_open':
-            return `${target} ${why.since === null ? 'fails' : `has failed since ${at(why.since)}`}, so the circuit breaker is open. Once a request gets through, this message follows by itself.${ahead}${next()}`
+            return `${target} ${why.since === null ? 'is failing' : `has been failing since ${at(why.since)}`}, so the circuit breaker is open. Delivery resumes automatically once a request succeeds.${ahead}${next()}`
         case 'paused': {
             const who =
                 details.paused_by == null
-                    ? `${target} paused it itself`
-                    : `${details.paused_by === 'anonymous' ? 'Somebody' : details.paused_by} paused the publisher`
+                    ? 'The publisher was paused automatically'
+                    : `The publisher was paused${details.paused_by === 'anonymous' ? '' : ` by ${details.paused_by}`}`
             const reason = details.pause_reason == null || details.pause_reason === '' ? '' : `: “${details.pause_reason}”`
-            return `${who}${why.since === null ? '' : ` (${at(why.since)})`}${reason}. It goes on when somebody resumes it.`
+            return `${who}${why.since === null ? '' : ` (${at(why.since)})`}${reason}. The message will be sent when the publisher is resumed.`
         }
         case 'absent':
-            return `It waits until ${target} fetches it. Waiting does not count as a failed attempt.`
+            return `The message is waiting for ${target} to poll. Waiting does not count as a failed attempt.`
         case 'scheduled':
-            return `It is to be sent ${at(message.schedule_at ?? why.next_attempt_at)}.`
+            return `The message is scheduled for ${at(message.schedule_at ?? why.next_attempt_at)}.`
         case 'dead':
-            return `Given up after ${counted(details.attempts, 'attempt')}: ${said}. It is kept until somebody decides.`
+            return `The message became a dead letter after ${counted(details.attempts, 'attempt')}: ${said}. You can send it again or discard it.`
         case 'discarded':
             return message.cancelled === true && delivery.attempts === 0
-                ? 'Somebody cancelled it before its time.'
-                : 'Somebody discarded it.'
+                ? 'The message was cancelled before it was due.'
+                : 'The message was discarded.'
         case 'ambiguous':
-            return `It went out, and nobody knows whether it arrived. Ask ${target} for ${message.public_id}.`
+            return `The message was sent, but may not have arrived. Check whether ${target} has received ${message.public_id}.`
         case 'before_from_now':
-            return 'The publisher began after this message.'
+            return 'The publisher was created after this message, and delivers only newer ones.'
         default:
             return why.text
     }

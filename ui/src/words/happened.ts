@@ -10,8 +10,8 @@ const did: Record<Happened['action'], string> = {
     paused: 'was paused',
     resumed: 'was resumed',
     opened: 'the circuit breaker opened',
-    closed: 'it delivers again',
-    elected: 'leads',
+    closed: 'the circuit breaker closed',
+    elected: 'became the leader',
 }
 
 /** Says what happened, without its subject. */
@@ -42,7 +42,7 @@ export function markWord(one: Happened): string {
         case 'closed':
             return 'recovered'
         case 'elected':
-            return one.node === null ? '' : `node ${one.node} leads`
+            return one.node === null ? '' : `node ${one.node} elected`
         case 'created':
         case 'deleted':
             return ''

@@ -4,7 +4,7 @@ import type { Cluster, HostTrouble, Trouble } from '../api/schema.ts'
 import { moment, type Zone } from './duration.ts'
 import { inCustomersWords } from './portal.ts'
 import type { Mark, Tone } from './reason.ts'
-import { list } from './sentence.ts'
+import { list, sentence } from './sentence.ts'
 import { extent } from './troubles.ts'
 
 export interface Health {
@@ -63,7 +63,7 @@ function told(trouble: Trouble, seen: Seen, grave: boolean): Health {
     const text = seen.isCustomer === true ? inCustomersWords(trouble.text) : trouble.text
     const [first = '', second = ''] = text.split(/(?<=\.) /)
     const subject = subjectOf(trouble, seen.isCustomer === true)
-    return { ...looks[trouble.severity], strong: subject === '' ? first : `${subject}: ${first}`, rest: second, grave }
+    return { ...looks[trouble.severity], strong: subject === '' ? first : `${subject}: ${first}`, rest: trouble.kind === 'definitions' ? sentence(trouble.detail ?? '') : second, grave }
 }
 
 /** Among many targets and sites one is always down, which must not hide the trouble of a node. */
@@ -75,15 +75,15 @@ function foremost(troubles: Trouble[]): Trouble | undefined {
 
 function leaderless(cluster: Cluster, seen: Seen): Pick<Health, 'strong' | 'rest'> {
     if (isOutside(cluster)) {
-        return { strong: `Node ${cluster.node} is in no cluster now.`, rest: 'It takes no messages and delivers none.' }
+        return { strong: `Node ${cluster.node} is not a member of a cluster.`, rest: 'It neither accepts nor delivers messages.' }
     }
     const from = cluster.leader_since ?? null
     const since = from === null ? '' : ` since ${moment(new Date(from), seen.now, seen.zone)}`
     const gone = cluster.members.filter((member) => member.state === 'unreachable').map((member) => member.id)
-    const back = gone.length === 0 ? 'until the nodes have chosen one' : `until node ${list(gone, 'or')} is back`
+    const back = gone.length === 0 ? 'until the nodes have elected one' : `until node ${list(gone, 'or')} is back`
     return {
-        strong: `No node ${since === '' ? 'leads' : 'has led'}${since}.`,
-        rest: `Nothing is taken and nothing delivered ${back}. What was acknowledged is safe.`,
+        strong: since === '' ? 'The cluster has no leader.' : `The cluster has had no leader${since}.`,
+        rest: `No messages are accepted or delivered ${back}. Messages that were already accepted are safe.`,
     }
 }
 
@@ -103,13 +103,13 @@ export function health(seen: Seen): Health {
     const worst = foremost(seen.troubles ?? [])
     if (seen.refused !== undefined) {
         if (worst?.kind === 'disk_full') return told(worst, seen, true)
-        if (seen.isCustomer === true) return { ...grave, strong: 'The service is disturbed.', rest: 'Events may be late.' }
+        if (seen.isCustomer === true) return { ...grave, strong: 'The service is degraded.', rest: 'Events may be late.' }
         const why = seen.refused === '' ? '.' : `: ${seen.refused.replace(/\.$/, '')}.`
         return { ...grave, strong: `Messages are refused${why}`, rest: '' }
     }
     if (worst !== undefined) return told(worst, seen, false)
     return seen.troubles === undefined
-        ? { ...looks.info, strong: '', rest: 'Postoffice takes messages.', grave: false }
+        ? { ...looks.info, strong: '', rest: 'Postoffice accepts messages.', grave: false }
         : { mark: 'disc', tone: 'good', strong: '', rest: 'Postoffice is healthy.', grave: false }
 }
 

@@ -5,8 +5,8 @@ import type { Publisher, Topic } from '../api/schema.ts'
 export function inboxTrouble(topic: Pick<Topic, 'inbox_requests'>): string | undefined {
     const trouble = topic.inbox_requests?.trouble
     if (trouble == null) return undefined
-    const what = trouble === 'too_large' ? 'has refused a webhook for its size' : 'has refused several webhooks'
-    return `Its inbox ${what}. Some senders never retry.`
+    const what = trouble === 'too_large' ? 'has refused a webhook that was too large' : 'has refused several webhooks'
+    return `The topic’s inbox ${what}. Some senders never retry.`
 }
 
 /** Says what a publisher signs. The format `original` passes on the signature of an inbox's sender,

@@ -25,10 +25,10 @@ export function pauseRisks(
     publisher: Pick<Publisher, 'expire_after_seconds'>,
     topic: Pick<Topic, 'max_backlog_bytes' | 'when_full'>,
 ): string {
-    const full = topic.when_full === 'drop_oldest' ? 'drops the oldest for good' : 'refuses new messages'
+    const full = topic.when_full === 'drop_oldest' ? 'permanently drops the oldest' : 'refuses new messages'
     const risks = [
-        topic.max_backlog_bytes === null ? '' : `If they fill the topic, it ${full}.`,
-        publisher.expire_after_seconds === null ? '' : 'Those that expire meanwhile become dead letters.',
+        topic.max_backlog_bytes === null ? '' : `If the waiting messages fill the topic, it ${full}.`,
+        publisher.expire_after_seconds === null ? '' : 'Messages that expire meanwhile become dead letters.',
     ]
     return risks.join(' ').trim() || 'Waiting messages are kept.'
 }

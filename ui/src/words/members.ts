@@ -21,8 +21,8 @@ function spareOf(all: number, up: number): number {
 export function clusterSentence(cluster: Cluster, now: Date, zone: Zone): string {
     if (isOutside(cluster)) {
         return cluster.members.some(wasRemoved)
-            ? `To take node ${cluster.node} in again, add it on the page of another node.`
-            : `Node ${cluster.node} waits until a cluster takes it in.`
+            ? `To make node ${cluster.node} a member again, add it in the web admin of another node.`
+            : `Node ${cluster.node} is waiting to be added to a cluster.`
     }
     const voters = cluster.members.filter((member) => member.role === 'voter')
     const up = voters.filter(votes)
@@ -31,19 +31,19 @@ export function clusterSentence(cluster: Cluster, now: Date, zone: Zone): string
         cluster.leader_since == null
             ? ''
             : ` since ${moment(new Date(cluster.leader_since), now, zone)}`
-    const leads = `${cluster.leader === null ? 'No node' : `Node ${cluster.leader}`} ${since === '' ? 'leads' : `has led${since}`}.`
-    if (voters.length === 1) return `${leads} It is alone: when it fails, everything waits for it.`
+    const leads = `${cluster.leader === null ? 'No node' : `Node ${cluster.leader}`} ${since === '' ? 'is the leader' : `has been the leader${since}`}.`
+    if (voters.length === 1) return `${leads} It is the only node, so Postoffice stops if it fails.`
     const take =
         up.length === voters.length
-            ? `All ${voters.length} nodes take part`
-            : `${up.length} of ${voters.length} nodes take part`
+            ? `All ${voters.length} nodes are up`
+            : `${up.length} of ${voters.length} nodes are up`
     const may =
         spare < 0
-            ? 'too few to go on'
+            ? 'That is too few for a majority'
             : spare === 0
-              ? 'one more failure stops everything'
-              : `${spare === 1 ? 'one' : spare} may fail, and nothing stops`
-    return `${leads} ${take}: ${may}.`
+              ? 'If one more node fails, the cluster stops'
+              : `The cluster keeps working if ${spare === 1 ? 'one node fails' : `${spare} nodes fail`}`
+    return `${leads} ${take}. ${may}.`
 }
 
 export interface Part {
@@ -65,20 +65,20 @@ export function partOf(member: Member, led: boolean): Part {
     })
     switch (member.state) {
         case 'leader':
-            return part('disc', 'good', 'Leads')
+            return part('disc', 'good', 'Leader')
         case 'follower':
-            if (!led) return part('ring', 'hold', 'Waits')
+            if (!led) return part('ring', 'hold', 'Waiting')
             return member.role === 'learner'
-                ? part('half', 'hold', 'Learns', 'It has no vote until it has everything.')
-                : part('disc', 'good', 'Follows')
+                ? part('half', 'hold', 'Learner', 'The node cannot vote until it has copied all data.')
+                : part('disc', 'good', 'Follower')
         case 'fetching':
-            return part('ring', 'hold', 'Gets a copy')
+            return part('ring', 'hold', 'Copying data')
         case 'quarantined':
             return wasRemoved(member)
                 ? part('dash', 'soft', 'Removed')
-                : part('triangle', 'bad', 'Set aside')
+                : part('triangle', 'bad', 'Quarantined')
         default:
-            return part('triangle', 'bad', 'Missing')
+            return part('triangle', 'bad', 'Unreachable')
     }
 }
 
@@ -103,9 +103,9 @@ export function withoutIt(cluster: Cluster, id: number): string {
     const up = others.filter(votes)
     const spare = spareOf(others.length, up.length)
     const names = `${others.length === 1 ? 'Node' : 'Nodes'} ${list(others.map((member) => member.id))}`
-    const goes = `${names} ${others.length === 1 ? 'goes' : 'go'} on without it`
-    if (others.length === 1) return `${goes}, alone: when it fails, everything waits for it.`
+    const goes = `${names} ${others.length === 1 ? 'remains' : 'remain'} in the cluster`
+    if (others.length === 1) return `${goes}. If that node fails, Postoffice stops.`
     if (spare < 0) return `${goes}, but too few of them are up: bring one back first.`
-    if (spare === 0) return `${goes}. From then on one failure stops everything.`
-    return `${goes}. ${spare === 1 ? 'One' : spare} of them may fail, and nothing stops.`
+    if (spare === 0) return `${goes}. If one of them fails, the cluster stops.`
+    return `${goes}. The cluster keeps working if ${spare === 1 ? 'one of them fails' : `${spare} of them fail`}.`
 }

@@ -1,6 +1,7 @@
 /* How the node's diagnosis of a publisher looks in a list. The node decides what is the matter. */
 import type { Diagnosis, Publisher } from '../api/schema.ts'
 import { age, duration, moment, type Zone } from './duration.ts'
+import { withWording } from './wording.ts'
 
 export type Mark =
     | 'disc'
@@ -36,14 +37,14 @@ const looks: Record<Diagnosis['cause'], [Mark, Tone, word: string]> = {
     rate_limit: ['clock', 'hold', 'Throttled'],
     blocked: ['triangle', 'bad', 'Blocked'],
     undecided: ['triangle', 'bad', 'Blocked'],
-    failing: ['triangle', 'bad', 'Fails'],
+    failing: ['triangle', 'bad', 'Failing'],
     rejected: ['dotted', 'hold', 'Rejected'],
-    retrying: ['dotted', 'hold', 'Retries'],
+    retrying: ['dotted', 'hold', 'Retrying'],
     slow: ['half', 'hold', 'Behind'],
     ordered: ['half', 'hold', 'Behind'],
     unanswered: ['half', 'hold', 'No response yet'],
     queued: ['half', 'hold', 'Behind'],
-    ambiguous: ['diamond', 'hold', 'To be decided'],
+    ambiguous: ['diamond', 'hold', 'Needs a decision'],
     dead: ['square', 'hold', 'Dead letters'],
 }
 
@@ -58,7 +59,7 @@ function until(text: string | null, now: Date, zone: Zone): string {
 /** Says when the backlog will be gone, if it shrinks. */
 export function done(diagnosis: Diagnosis, now: Date): string {
     if (diagnosis.done_at === null) return ''
-    return `It will have caught up in about ${age(Math.max(1000, Date.parse(diagnosis.done_at) - now.getTime()))}.`
+    return `The backlog will be delivered in about ${age(Math.max(1000, Date.parse(diagnosis.done_at) - now.getTime()))}.`
 }
 
 /** Writes " by maria". Without tokens nobody has a name. */
@@ -69,7 +70,7 @@ export function pausedBy(publisher: Publisher): string {
 /** During an upgrade the leader may be too old for a diagnosis. Its state is shown then. */
 export function diagnosisOf(publisher: Publisher): Diagnosis | null {
     const { diagnosis, state } = publisher as Partial<Publisher> & Pick<Publisher, 'state'>
-    if (diagnosis !== undefined) return diagnosis
+    if (diagnosis !== undefined) return diagnosis === null ? null : withWording(diagnosis)
     const cause = state !== 'active' ? state : publisher.retrying > 0 ? 'retrying' : undefined
     if (cause === undefined) return null
     const text = `${looks[cause][2]}.`
@@ -80,7 +81,7 @@ export function diagnosisOf(publisher: Publisher): Diagnosis | null {
 export function standing(publisher: Publisher, now: Date, zone: Zone): Standing {
     const diagnosis = diagnosisOf(publisher)
     if (diagnosis === null) {
-        return { mark: 'disc', tone: 'good', word: 'Delivers', why: '', next: '', held: false }
+        return { mark: 'disc', tone: 'good', word: 'Delivering', why: '', next: '', held: false }
     }
     const [mark, tone, word] = looks[diagnosis.cause]
     const held = publisher.backlog > 0 && diagnosis.cause !== 'dead' && diagnosis.cause !== 'ambiguous'
@@ -92,6 +93,6 @@ export function standing(publisher: Publisher, now: Date, zone: Zone): Standing 
     const next = !held ? '' : diagnosis.cause === 'absent' ? 'when fetched' : until(publisher.next_attempt_at, now, zone)
     const why = `${diagnosis.text} ${diagnosis.done_at === null ? diagnosis.advice : done(diagnosis, now)}`
     return diagnosis.done_at !== null && publisher.state === 'active'
-        ? { mark: 'disc', tone: 'good', word: 'Catches up', why, next, held }
+        ? { mark: 'disc', tone: 'good', word: 'Catching up', why, next, held }
         : { mark, tone, word, why, next, held }
 }

@@ -7,9 +7,9 @@ export function recoveryTrouble({ recovery }: Pick<Topic, 'recovery'>): string |
     if (recovery?.last_error == null) return undefined
     const error = recovery.last_error.replace(/\.$/, '')
     if (recovery.state === 'backing_off') {
-        return `Recovery from its origin host fails: ${error}. Repair the host, or correct its URL.`
+        return `Polling the topic’s origin host fails: ${error}. Repair the host, or correct its URL.`
     }
-    if (recovery.waiting === 0) return `Recovery from its origin host is delayed: ${error}.`
+    if (recovery.waiting === 0) return `Polling the topic’s origin host is delayed: ${error}.`
     const stay = `${counted(recovery.waiting, 'entry', 'entries')} ${recovery.waiting === 1 ? 'stays' : 'stay'}`
     return `${stay} at its origin host: ${error}. Correct that at the host.`
 }

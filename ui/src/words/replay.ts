@@ -6,7 +6,6 @@ import { list } from './sentence.ts'
 const words: Record<string, string> = {
     ambiguous: 'ambiguous',
     pending: 'waiting',
-    filtered: 'filtered out',
 }
 
 function end(value: string | number | null | undefined, now: Date, zone: Zone): string {
@@ -19,25 +18,19 @@ function end(value: string | number | null | undefined, now: Date, zone: Zone): 
 export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const request = replay.request
     const states = request.state ?? []
-    const which =
-        states.length === 0
-            ? 'everything'
-            : `what was ${list(states.map((state) => words[state] ?? state), 'or')}`
+    const which = states.length === 0 ? 'all' : `the ${list(states.map((state) => words[state] ?? state))}`
     const from = end(request.from, now, zone)
     const to = end(request.to, now, zone)
-    const time =
-        from !== '' && from === to
-            ? `, ${from} alone`
-            : `${from === '' ? '' : ` from ${from}`}${to === '' ? '' : ` to ${to}`}`
-    const rest = [
+    const verb = replay.action === 'discard' ? 'Discards' : 'Resends'
+    if (from.startsWith('message') && from === to) return `${verb} ${from}.`
+    const conditions = [
+        from === '' ? '' : `from ${from}`,
+        to === '' ? '' : `up to ${to}`,
         request.status == null ? '' : `status ${request.status}`,
-        request.class == null ? '' : `class ${request.class}`,
+        request.class == null ? '' : `error ${request.class}`,
         request.key == null ? '' : `key ${request.key}`,
-        request.q == null ? '' : `“${request.q}”`,
-        request.filter == null ? '' : 'a filter',
+        request.q == null ? '' : `containing “${request.q}”`,
+        request.filter == null ? '' : 'matching a filter',
     ].filter((one) => one !== '')
-    const where = rest.length === 0 ? '' : `, with ${list(rest)}`
-    return replay.action === 'discard'
-        ? `Discards ${which}${time}${where}.`
-        : `Sends ${which}${time} again${where}.`
+    return `${verb} ${which} messages${conditions.length === 0 ? '' : ` (${conditions.join(', ')})`}.`
 }

@@ -29,14 +29,14 @@ export interface Parsed {
 }
 
 export const states: Record<string, string> = {
-    dead: 'given up, kept until somebody decides',
+    dead: 'a dead letter: kept, but no longer retried',
     ambiguous: 'may or may not have arrived',
     pending: 'waits for its first attempt',
     retrying: 'failed and is tried again',
-    undelivered: 'waits or failed, not decided',
-    scheduled: 'is to be sent later',
-    delivered: 'got through',
-    discarded: 'discarded by a person',
+    undelivered: 'pending, retrying, ambiguous or dead',
+    scheduled: 'will be sent later',
+    delivered: 'accepted by the target',
+    discarded: 'dropped without being delivered',
     filtered: 'filtered out by its publisher',
 }
 
@@ -44,17 +44,17 @@ export const states: Record<string, string> = {
 const undelivered = ['pending', 'retrying', 'ambiguous', 'dead']
 
 export const qualifiers: Record<string, string> = {
-    id: 'the message of this number',
+    id: 'the message with this id',
     topic: 'of this topic',
-    publisher: 'sent by this publisher: its number or a part of its name',
+    publisher: 'sent by this publisher: its id, or a part of its name',
     state: 'with a delivery in this state',
     key: 'with this ordering key',
     status: 'last failed with this status, such as 503',
-    class: 'last failed like this, such as timeout',
+    class: 'last failed with this kind of error, such as timeout',
     since: 'received from then on: 17:05, tuesday, 2026-12-15',
     until: 'received until then',
     on: 'received on that day',
-    last: 'received lately: 2h, 30min, 3d',
+    last: 'received in the last: 2h, 30min, 3d',
     'done-since': 'finished from then on',
     'done-until': 'finished until then',
     'attr.': 'with this attribute: attr.kind:paid',
@@ -182,7 +182,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
             continue
         }
         seen.add(name)
-        if (value === '') fault(`What should ${name} be?`)
+        if (value === '') fault(`${name} needs a value.`)
         else if (name === 'id') words.push(token)
         else if (plain.has(name)) parameters.push([name, value])
         else if (name === 'publisher') {

@@ -21,7 +21,7 @@ export function selectionOf(pairs: Iterable<[string, string]>): Selection | stri
     const states: string[] = []
     for (const [name, value] of pairs) {
         if (name.startsWith('processed_')) {
-            return 'Times of settling can’t be used for many at once: use since: and until:.'
+            return 'Bulk actions do not support done-since and done-until. Use since and until instead.'
         }
         if (name === 'state') states.push(value)
         else if (name === 'class' || name === 'key' || name === 'q') selection[name] = value

@@ -54,3 +54,9 @@ export function topicPage(name: string): string {
     if (name === '.' || name === '..') return `messages?topic=${name}`
     return name === 'new' ? 'topics/new?show' : `topics/${encodeURIComponent(name)}`
 }
+
+/** Checks a publisher's name as storage/model/publisher_name.h does. */
+export function isValidName(name: string): boolean {
+    const number = /^(\d+\.?\d*(e-?\d+)?|0x([\da-f]+\.?[\da-f]*|\.[\da-f]+)(p-?\d+)?)$/i
+    return /^[a-z\d][\w.-]{0,127}$/i.test(name) && !number.test(name)
+}

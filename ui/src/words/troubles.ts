@@ -17,7 +17,7 @@ export function extent({ kind, publishers, messages }: HostTrouble): string {
             ? counted(messages, 'dead letter')
             : kind === 'ambiguous'
               ? counted(messages, 'ambiguous message')
-              : counted(messages, 'message waits', 'messages wait')
+              : counted(messages, 'waiting message')
     return `${counted(publishers, 'publisher')}, ${what}`
 }
 

@@ -34,7 +34,7 @@ const concerns: Partial<Record<Cause, Verdict['concerns']>> = {
 const plain = { advice: '', remedy: undefined, concerns: undefined, quotes: false }
 
 function idle({ scheduled }: Publisher): string {
-    if (scheduled === 0) return 'Nothing waits.'
+    if (scheduled === 0) return 'No messages are waiting.'
     return `Nothing is due. ${counted(scheduled, 'message')} ${scheduled === 1 ? 'is' : 'are'} scheduled for later.`
 }
 
@@ -42,15 +42,15 @@ function well(publisher: Publisher): Verdict {
     const { backlog, scheduled, last_delivered_at: delivered, last_error: error } = publisher
     const text = backlog === 0 ? idle(publisher) : `${counted(backlog, 'message')} on the way.`
     if (delivered !== null && delivered >= (error?.at ?? '')) {
-        return { ...plain, mark: 'disc', tone: 'good', title: 'It delivers normally', text }
+        return { ...plain, mark: 'disc', tone: 'good', title: 'Delivery is working normally', text }
     }
     const unused = backlog === 0 && scheduled === 0 && error === null
     return {
         ...plain,
         mark: 'ring',
         tone: 'soft',
-        title: error === null ? 'It is ready' : 'Nothing is held up, but the last attempt has failed',
-        text: unused ? 'No message has come for it yet.' : text,
+        title: error === null ? 'The publisher is ready' : 'No messages are delayed, but the last attempt failed',
+        text: unused ? 'There have been no messages to deliver yet.' : text,
         quotes: error !== null,
     }
 }
@@ -58,7 +58,7 @@ function well(publisher: Publisher): Verdict {
 function waiting(publisher: Publisher, end: string): string {
     const { backlog } = publisher
     if (backlog === 0) return idle(publisher)
-    return `${counted(backlog, 'message')} ${backlog === 1 ? 'waits' : 'wait'}${end}.`
+    return `${counted(backlog, 'message')} ${backlog === 1 ? 'is' : 'are'} waiting${end}.`
 }
 
 /** Says how a publisher is, for the top of its page. */
@@ -66,8 +66,8 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone, leaderless:
     const diagnosis = diagnosisOf(publisher)
     const from = publisher.state_since
     if (leaderless) {
-        const title = 'Nothing is delivered while no node leads'
-        const advice = 'Bring a majority of the nodes back.'
+        const title = 'Nothing is delivered while the cluster has no leader'
+        const advice = 'Start a majority of the nodes.'
         const remedy = publisher.state === 'paused' ? 'resume' : undefined
         return { ...plain, mark: 'triangle', tone: 'bad', title, advice, remedy, text: waiting(publisher, '') }
     }
@@ -78,17 +78,17 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone, leaderless:
     const title = diagnosis.text.replace(/\.$/, '')
     const said = { mark, tone, title, advice, concerns: concerns[cause] }
     if (cause === 'paused') {
-        const reason = diagnosis.detail === null ? '' : `“${diagnosis.detail}”. `
+        const reason = diagnosis.detail === null ? '' : `The reason is “${diagnosis.detail}”. `
         return {
             ...said,
             title: publisher.paused_by === null ? title : `Paused${pausedBy(publisher)} since ${since}`,
-            text: `${reason}${waiting(publisher, ' until it is resumed')}`,
+            text: `${reason}${waiting(publisher, ' until delivery is resumed')}`,
             remedy: 'resume',
             quotes: false,
         }
     }
     const failed = failures.includes(cause)
-    const opened = cause === 'circuit_open' ? `The circuit breaker has been open since ${since}, so only single probes are sent.` : ''
+    const opened = cause === 'circuit_open' ? `The circuit breaker has been open since ${since}, so only occasional requests are sent until one succeeds.` : ''
     return {
         ...said,
         text: `${opened} ${waiting(publisher, '')} ${done(diagnosis, now)}`.trim(),

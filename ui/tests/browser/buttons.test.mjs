@@ -45,7 +45,7 @@ test('the frame has a menu on a phone, lists the keys, and tells of an upgrade',
         constructor(...given) { super(...given); window.stream = this }
     }`
     const page = await visit(t, 'topics', { scripts: [stream] })
-    await press(page, 'Keys')
+    await press(page, 'Keyboard shortcuts')
     await says(page, 'next and previous row')
     await press(page, 'Close')
     await page.getByRole('dialog').waitFor({ state: 'detached' })
@@ -137,7 +137,7 @@ test('an ambiguous delivery has arrived, and a filtered one is not sent anyway',
     await post('publishers', { topic: 'doubts', target: `${receiver.url}/picky`, filter: { attributes: { kind: 'other' } } })
     const { id } = await post('messages', { topic: 'doubts', payload: 1 })
     const page = await visit(t, `messages/${id}`)
-    await press(page, 'It has arrived')
+    await press(page, 'Mark as arrived')
     await page.getByRole('article', { name: /discarded/ }).waitFor()
     await press(page, 'Send anyway')
     await until('it is decided', async () => receiver.got.some((one) => one.path === '/picky') || (await page.getByRole('alert').count()) > 0)
@@ -161,12 +161,12 @@ test('a publisher’s charts have ranges and tables, and its replay is stopped i
 
     await post(`publishers/${id}/pause`)
     await press(page, 'Replay…', 'link')
-    await press(page, 'Count them…')
+    await press(page, 'Count messages…')
     await press(page, 'Send 3 again')
-    await press(page, 'Go on in the background')
+    await press(page, 'Continue in the background')
     await heading(page, 'Replays')
-    await press(page, 'Stop')
-    await page.getByRole('row', { name: /^Stopped charts/ }).waitFor()
+    await press(page, 'Cancel replay')
+    await page.getByRole('row', { name: /^Cancelled charts/ }).waitFor()
 })
 
 test('rows keep their order under the pointer until they are sorted again', async (t) => {
@@ -191,7 +191,7 @@ test('an edit starts again from somebody else’s, and a warning is dismissed', 
     await page.getByLabel('Description').fill('mine')
     await cluster.api('PATCH', `/api/publishers/${id}`, { description: 'theirs' })
     await press(page, 'Save')
-    await press(page, 'start again from theirs')
+    await press(page, 'start again from their version')
     await until('the field has theirs', async () => (await page.getByLabel('Description').inputValue()) === 'theirs')
 
     await page.getByText('More settings').click()

@@ -18,16 +18,16 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     const page = await open(t, url, 'topics/new')
     await page.getByLabel('Name', { exact: true }).fill('github')
     assert.equal(await page.getByLabel('Signing secret').count(), 0)
-    await page.getByLabel('Takes webhooks from').selectOption('github')
+    await page.getByLabel('Accepts webhooks from').selectOption('github')
     await page.getByLabel('Signing secret').fill('the right one')
     await press(page, 'Create topic')
     await says(page, `${url}/in/github`)
-    await says(page, 'None, on any node')
+    await says(page, 'No requests have been refused')
 
     assert.deepEqual([await post('another one'), await post('the right one')], [401, 200])
     await says(page, /401 The signature is wrong/)
     await says(page, /x-github-event/)
-    await says(page, '1 stored, 0 repeated, 1 refused')
+    await says(page, '1 stored, 0 duplicates, 1 refused')
 
     await says(page, /--body-format original/)
     await page.goto(`${url}/publishers/new`)
@@ -45,7 +45,7 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
 
     assert.equal(await post('the right one', 'x'.repeat(1_100_000)), 413)
     await press(page, 'Overview', 'link')
-    await says(page, /refused a webhook for its size/)
+    await says(page, /refused a webhook that was too large/)
     await page.goto(`${url}/topics/github`)
 
     await press(page, 'Edit', 'link')
@@ -56,14 +56,14 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     assert.equal(await post('the right one'), 200)
 
     await press(page, 'Edit', 'link')
-    await page.getByLabel('Takes webhooks from').selectOption('token')
+    await page.getByLabel('Accepts webhooks from').selectOption('token')
     await press(page, 'Save')
     await says(page, /A token that may publish to this topic/)
 
     await press(page, 'Edit', 'link')
-    await page.getByLabel('Takes webhooks from').selectOption('')
+    await page.getByLabel('Accepts webhooks from').selectOption('')
     await press(page, 'Save')
-    await says(page, 'Its publishers')
+    await says(page, 'Publishers')
     assert.equal(await post('the right one'), 404)
 
     await page.goto(`${url}/messages/1`)

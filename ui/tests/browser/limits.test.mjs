@@ -15,7 +15,7 @@ test('a nearly full topic says so, and can be told to drop its oldest messages',
 
     await press(page, 'Edit', 'link')
     await page.getByText('More settings').click()
-    await page.getByLabel('Near that limit').selectOption('drop_oldest')
+    await page.getByLabel('When the quota is nearly reached').selectOption('drop_oldest')
     await press(page, 'Save')
     await says(page, 'removes the oldest messages, even undelivered ones')
     assert.equal((await cluster.api('GET', '/api/topics/readings')).when_full, 'drop_oldest')

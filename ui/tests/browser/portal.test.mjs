@@ -104,20 +104,20 @@ test('a link replaces only the session of a customer', async (t) => {
     const { cluster, make, url } = await shop()
     const link = `topics#token=${await make('second', 'other')}`
     const customer = await open(t, url, link, { token: await make('first', 'acme') })
-    await says(customer, 'second may subscribe')
+    await says(customer, 'second (subscribe)')
     const staff = await open(t, url, link, { token: cluster.token })
-    await says(staff, 'boss may admin')
+    await says(staff, 'boss (admin)')
 })
 
 test('a customer is told of an outage, and of the end of its link, in its own words', async (t) => {
     const { cluster, make, url } = await shop()
     const link = `./#token=${await make('brief', 'other')}`
     const page = await open(t, url, link, { expected: [/401|503/] })
-    await says(page, 'brief may subscribe')
+    await says(page, 'brief (subscribe)')
     const refuse = (route) => route.fulfill({ status: 503, json: { detail: 'no leader is known yet' } })
     await page.route(/readyz|api\/messages/, refuse)
     await press(page, 'Messages', 'link')
-    await says(page, 'The service is disturbed.')
+    await says(page, 'The service is degraded.')
     await says(page, /The service is not available now/)
     assert.doesNotMatch(await page.locator('body').innerText(), operatorsWords)
     await cluster.api('DELETE', '/api/tokens/brief')

@@ -47,7 +47,7 @@ const subjects = {
             at.cluster.token = token
             await at.page.request.post('/api/session', { data: { token } })
         },
-        lists: [{ address: 'tokens', rows: table('Tokens'), none: 'None yet.' }],
+        lists: [{ address: 'tokens', rows: table('Tokens'), none: 'There are no tokens yet.' }],
     },
     'publishers with a dead letter': {
         most: 101,
@@ -57,7 +57,7 @@ const subjects = {
             return publisher(at, `n${n}`, { max_attempts: 1 })
         },
         lists: [
-            { address: 'dead', rows: 'main tbody > tr', none: 'There are none.', size: 100, more: 'Show more' },
+            { address: 'dead', rows: 'main tbody > tr', none: 'There are no dead letters.', size: 100, more: 'Show more' },
             { address: 'publishers?sort=id', rows: table('Publishers'), none: 'No publishers yet.', size: 100, next: 'Next 100', back: 'From the start' },
             { address: 'topics/t', rows: table('Publishers'), none: 'No publishers yet.', size: 100, rest: 'All 101 publishers' },
             { address: 'messages/1', rows: 'article.delivery', none: 'No publisher has this message' },
@@ -82,7 +82,7 @@ const subjects = {
             return publisher(at, `n${n}`, { guarantee: 'at_most_once', seconds_timeout: 1 })
         },
         lists: [
-            { address: 'dead', rows: section('doubt'), none: 'There are none.', size: 100, more: 'Show more' },
+            { address: 'dead', rows: section('doubt'), none: 'There are no dead letters.', size: 100, more: 'Show more' },
         ],
         ready: async ({ cluster }, n) => (await cluster.api('GET', '/api/publishers?limit=1')).totals.ambiguous === n,
     },
@@ -99,7 +99,7 @@ const subjects = {
         most: 51,
         begin: topicWithPublisher,
         add: (at, n) => post(at, 'publishers/1/replay', { key: `n${n}` }),
-        lists: [{ address: 'replays', rows: 'main tbody > tr', none: 'None yet.', size: 50, next: 'Older ones', back: 'The newest' }],
+        lists: [{ address: 'replays', rows: 'main tbody > tr', none: 'There are no replays yet.', size: 50, next: 'Older ones', back: 'The newest' }],
     },
     'changes of a publisher': {
         nightly: true,
@@ -123,7 +123,7 @@ const subjects = {
         add: (at, n) => post(at, 'bulk_messages', { topic: 't', payload: [n, 0] }),
         lists: [
             { address: 'publishers/1', rows: section('errors'), none: /^Nothing\.$/ },
-            { address: 'dead', rows: 'tr.part', none: 'There are none.' },
+            { address: 'dead', rows: 'tr.part', none: 'There are no dead letters.' },
         ],
         ready: async ({ cluster }, n) => (await cluster.api('GET', '/api/publishers/1')).dead === n,
     },
@@ -132,7 +132,7 @@ const subjects = {
         most: 21,
         begin: (at) => post(at, 'topics', { name: 't', inbox: 'github', inbox_secret: 'the right one' }),
         add: (at, n) => fetch(`${at.cluster.nodes[0].url}/in/t`, { method: 'POST', headers: { [`x-n${n}`]: '1' }, body: '1' }),
-        lists: [{ address: 'topics/t', rows: table('Refused requests'), none: 'None, on any node', size: 20, rest: null }],
+        lists: [{ address: 'topics/t', rows: table('Refused requests'), none: 'No requests have been refused', size: 20, rest: null }],
     },
     sites: {
         most: 21,

@@ -24,12 +24,12 @@ test('one signs in with a token, and out', async (t) => {
     const page = await visit(t, 'publishers/1', { as: 'nobody', expected: [/status of 401/] })
     await page.getByLabel('Token').fill('po_wrong')
     await press(page, 'Sign in')
-    await says(page, /This token is not known here/)
+    await says(page, /This token is not valid/)
     await page.getByLabel('Token').fill(` ${tokens.read} `)
     await press(page, 'Sign in')
     // One is where one wanted to be.
     await page.getByRole('heading', { name: /^payments to ledger/ }).waitFor()
-    await says(page, 'read may read')
+    await says(page, 'read (read)')
     const [cookie] = await page.context().cookies()
     assert.ok(cookie.httpOnly)
     assert.equal(cookie.sameSite, 'Strict')
@@ -49,9 +49,9 @@ test('the first token is shown, and signs in who made it', async (t) => {
     const secret = await page.getByRole('dialog', { name: 'The token of root' }).locator('pre').innerText()
     // By now the page has asked for more.
     await settled(page)
-    await press(page, 'I have it')
+    await press(page, 'I have saved it')
     await page.getByRole('cell', { name: 'root', exact: true }).waitFor()
-    await says(page, 'root may admin')
+    await says(page, 'root (admin)')
     cluster.token = secret
     assert.equal((await cluster.api('GET', '/api/tokens')).data.length, 1)
 
@@ -62,9 +62,9 @@ test('the first token is shown, and signs in who made it', async (t) => {
         await press(page, 'Rotate')
         cluster.token = await page.getByRole('dialog', { name: 'The token of root' }).locator('pre').innerText()
         await settled(page)
-        await press(page, 'I have it')
-        await page.getByText('The old secret ends').waitFor({ state: ends === 'in an hour' ? 'visible' : 'detached' })
-        await says(page, 'root may admin')
+        await press(page, 'I have saved it')
+        await page.getByText('The old secret is valid until').waitFor({ state: ends === 'in an hour' ? 'visible' : 'detached' })
+        await says(page, 'root (admin)')
     }
     assert.equal((await cluster.api('GET', '/api/tokens')).data[0].overlap_ends_at, null)
 })
@@ -84,10 +84,10 @@ test('the first token is shown even if it can’t sign in', async (t) => {
     await settled(page)
     const secret = await page.getByRole('dialog', { name: 'The token of root' }).locator('pre').innerText()
     await page.unroute('**/api/session')
-    await press(page, 'I have it')
+    await press(page, 'I have saved it')
     await page.getByLabel('Token', { exact: true }).fill(secret)
     await press(page, 'Sign in')
-    await says(page, 'root may admin')
+    await says(page, 'root (admin)')
 })
 
 test('signing out that fails says so', async (t) => {
@@ -153,7 +153,7 @@ test('who may only publish does', async (t) => {
 test('a token of some topics sees these alone', async (t) => {
     const { made } = await world()
     const page = await visit(t, 'publishers', { as: 'customers', expected: [/status of 40[34]/] })
-    await says(page, '1 publisher, the longest wait first.')
+    await says(page, '1 publisher, sorted by their oldest waiting message.')
     await press(page, 'Topics', 'link')
     await page.getByRole('link', { name: 'customers', exact: true }).waitFor()
     assert.equal(await page.getByRole('table', { name: 'Topics' }).locator('tbody tr').count(), 1)
@@ -280,7 +280,7 @@ test('a revoked token ends the session on an open page', async (t) => {
 test('all tabs follow when one signs out, and another person in', async (t) => {
     const { tokens } = await world()
     const first = await visit(t, 'topics', { as: 'admin', expected: [/status of 401/] })
-    await says(first, 'admin may admin')
+    await says(first, 'admin (admin)')
     const second = await first.context().newPage()
     await second.goto('topics')
     await Promise.all([first.waitForEvent('load'), signOut(second)])
@@ -288,10 +288,10 @@ test('all tabs follow when one signs out, and another person in', async (t) => {
     assert.equal(await first.getByText('payments').count(), 0)
     await second.getByLabel('Token').fill(tokens.customers)
     await press(second, 'Sign in')
-    await says(first, 'customers may operate')
+    await says(first, 'customers (operate)')
 
     // A tab of another node gets no word, and asks when it is shown again.
     await first.context().request.post('/api/session', { data: { token: tokens.read } })
     await first.evaluate(() => document.dispatchEvent(new window.Event('visibilitychange')))
-    await says(first, 'read may read')
+    await says(first, 'read (read)')
 })

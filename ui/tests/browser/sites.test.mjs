@@ -24,7 +24,7 @@ test('a link is made in the form, and the centre names its site', async (t) => {
     assert.equal(await post(`${site}/api/publishers`, second), 201)
 
     const topic = await open(t, centre, 'topics/sales')
-    await says(topic, 'Sites that send to it')
+    await says(topic, 'Sites that send to this topic')
     await says(topic, /anonymous\s+Active[^]*anonymous\s+Active/)
     await says(await open(t, centre, 'messages/1'), /anonymous, which received it/)
 })

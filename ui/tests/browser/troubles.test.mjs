@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { Receiver, until } from '../cluster.mjs'
+import { load } from '../source.mjs'
 import { open, press, says, startCluster } from '../world.mjs'
 
 test('the page has each trouble of the list, and is healthy without them', async (t) => {
     const { cluster } = await startCluster(1)
+    const { reworded } = await load('words/wording.ts')
     const { url } = cluster.nodes[0]
     const send = (topic, size) => cluster.api('POST', '/api/messages', { topic, payload: 'x'.repeat(size) })
     const page = await open(t, url, '')
@@ -24,7 +26,7 @@ test('the page has each trouble of the list, and is healthy without them', async
     })
     await page.locator('.health', { hasText: `Topic drops: ${data[0].text} And 2 more problems` }).waitFor()
     for (const { kind, text } of data.slice(0, 2)) {
-        await page.locator(`[data-kind=${kind}]`, { hasText: text }).getByRole('link').waitFor()
+        await page.locator(`[data-kind=${kind}]`, { hasText: reworded(text) }).getByRole('link').waitFor()
     }
     await page.locator('[data-kind=publisher_paused]').getByRole('link', { name: '127.0.0.1:1 (drops)' }).waitFor()
     await page.getByText('Notes').click()
@@ -41,7 +43,7 @@ test('the page has each trouble of the list, and is healthy without them', async
     await cluster.api('POST', '/api/publishers/1/resume', {})
     await page.goto('publishers/1')
     await press(page, /^Pause/)
-    await says(page, /it drops the oldest for good/)
+    await says(page, /it permanently drops the oldest/)
 
     await page.goto('')
     await cluster.api('DELETE', '/api/topics/drops?force=true')
@@ -79,7 +81,7 @@ test('three broken services are named on the first screen, and each is helped in
     }
     const totals = async (query) => (await cluster.api('GET', `/api/publishers?${query}`)).totals
     crm.answer('127.0.0.1', 200)
-    await press(page, 'Send again…')
+    await press(page, 'Send this host’s dead letters again…')
     await confirm(`Send 10 dead letters again to ${hosts[2]}?`, 'Cancel')
     await page.goto('dead')
     await press(page, /^Send all again to/)
@@ -88,10 +90,10 @@ test('three broken services are named on the first screen, and each is helped in
 
     await page.goto('')
     await press(page, hosts[0], 'link')
-    await press(page, 'Pause all…')
+    await press(page, 'Pause this host…')
     await confirm(`Pause 10 publishers of ${hosts[0]}?`, 'Pause')
     assert.equal((await totals('state=paused')).publishers, 10)
-    await press(page, 'Resume all…')
+    await press(page, 'Resume this host…')
     await confirm(`Resume 10 publishers of ${hosts[0]}?`, 'Resume')
     assert.equal((await totals('state=paused')).publishers, 0)
 

@@ -57,7 +57,7 @@ test('a receiver that pulls is absent, present, and tested', async (t) => {
     await page.goto('publishers?topic=pulled')
     await page.getByRole('row', { name: /^Absent pulled/ }).waitFor()
     await page.goto(`messages/${id}`)
-    await says(page, 'It waits until anonymous fetches it')
+    await says(page, 'is waiting for anonymous to poll')
 
     const fetched = []
     let answer = { status: 200 }
@@ -74,7 +74,7 @@ test('a receiver that pulls is absent, present, and tested', async (t) => {
         return polling
     })
     await page.goto(address)
-    await says(page, 'It delivers normally')
+    await says(page, 'Delivery is working normally')
     assert.deepEqual(fetched.map(({ path, body }) => [path, body]), [['/hook', '"waits"']])
     await press(page, 'Test')
     await says(page, 'The target accepts requests.')

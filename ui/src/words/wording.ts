@@ -1,0 +1,21 @@
+/* Puts the node's sentences into the manual's words. Scripts may match the texts of the API, so those
+ * never change. The command line embeds the same table. */
+import table from './wording.json'
+
+const replacements: Record<string, string> = table
+const phrases = new RegExp(
+    Object.keys(replacements)
+        .map((phrase) => phrase.replace(/[^\w ]/g, '\\$&'))
+        .join('|'),
+    'g',
+)
+
+/** The text must not hold anything that a user or a target wrote. */
+export function reworded(text: string): string {
+    return text.replace(phrases, (phrase) => replacements[phrase] ?? phrase)
+}
+
+/** Rewords a diagnosis or a trouble. */
+export function withWording<T extends { text: string; advice: string }>(of: T): T {
+    return { ...of, text: reworded(of.text), advice: reworded(of.advice) }
+}
