@@ -187,6 +187,19 @@ groups:
           summary: "the client certificate of publisher {{ $labels.publisher }}{{ with $labels.host }} for {{ . }}{{ end }} expires in {{ $value | humanizeDuration }}"
           description: "After that its target refuses the messages of topic {{ $labels.topic }}. Give the publisher a new client_certificate."
 
+      - alert: PostofficeCaCertificateExpires
+        expr: >
+          (min by (namespace, job, publisher, topic) (postoffice_publisher_ca_certificate_expiry_timestamp_seconds) - time() < 7 * 86400)
+          * on (namespace, job, publisher) group_left (host) topk by (namespace, job, publisher) (1, postoffice_publisher_info)
+          or on (namespace, job, publisher)
+          min by (namespace, job, publisher, topic) (postoffice_publisher_ca_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the ca_certificate of publisher {{ $labels.publisher }}{{ with $labels.host }} for {{ . }}{{ end }} expires in {{ $value | humanizeDuration }}"
+          description: "After that it cannot send the messages of topic {{ $labels.topic }}. Give the publisher a new ca_certificate."
+
       - alert: PostofficeStoreDamaged
         expr: postoffice_scrub_errors_total > 0
         for: 10m

@@ -641,6 +641,8 @@ tests:
         values: '259200x130'
       - series: 'postoffice_http_certificate_expiry_timestamp_seconds{job="postoffice",instance="n2"}'
         values: '0x130'
+      - series: 'postoffice_publisher_ca_certificate_expiry_timestamp_seconds{job="postoffice",instance="n1",publisher="7",topic="orders"}'
+        values: '259200x130'
       - series: 'postoffice_publisher_certificate_expiry_timestamp_seconds{job="postoffice",instance="n1",publisher="7",topic="orders"}'
         values: '259200x130'
       - series: 'postoffice_publisher_certificate_expiry_timestamp_seconds{job="postoffice",instance="n2",publisher="7",topic="orders"}'
@@ -672,6 +674,17 @@ tests:
             exp_annotations:
               summary: "the client certificate of publisher 7 expires in 2d 22h 0m 0s"
               description: "After that its target refuses the messages of topic orders. Give the publisher a new client_certificate."
+      - eval_time: 2h
+        alertname: PostofficeCaCertificateExpires
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+              publisher: "7"
+              topic: orders
+            exp_annotations:
+              summary: "the ca_certificate of publisher 7 expires in 2d 22h 0m 0s"
+              description: "After that it cannot send the messages of topic orders. Give the publisher a new ca_certificate."
 
   # Nearly all descriptors are open.
   - interval: 1m

@@ -3,6 +3,7 @@
 #include "http/json/shapes.h"
 #include "http/rules/diagnosis.h"
 
+#include "base/authorities.h"
 #include "base/clock.h"
 #include "storage/model/target_host.h"
 
@@ -191,4 +192,6 @@ void publisher_write(struct json_writer *json, const struct backend_result *resu
     json_member_text(json, "host", target_host(view->publisher.options.target, &arena));
     arena_close(&arena);
     publisher_options_write_last(json, &view->publisher.options);
+    json_member_time(json, "ca_certificate_expires_at",
+                     authorities_expire_ms(view->publisher.options.ca_certificate));
 }

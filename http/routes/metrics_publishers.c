@@ -3,6 +3,7 @@
  * number. Every node reports what the store knows, and the leader adds what delivery knows. */
 #include "http/routes/metrics_publishers.h"
 
+#include "base/authorities.h"
 #include "base/client_certificate.h"
 #include "http/routes/resources.h"
 #include "http/rules/diagnosis.h"
@@ -129,6 +130,20 @@ static void write_certificates(const struct exposition *exposition)
             continue;
         write_labels(exposition, name, i);
         encoder_print(exposition->out, "} %" PRIu64 "\n", certificate.expires_ms / 1000);
+    }
+}
+
+static void write_authorities(const struct exposition *exposition)
+{
+    static const char name[] = "ca_certificate_expiry_timestamp_seconds";
+    write_family(exposition, name, "gauge", "When the last certificate of ca_certificate expires.");
+    for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
+        const struct publisher *publisher = &exposition->result->publishers.all[i].publisher;
+        uint64_t expires_ms = authorities_expire_ms(publisher->options.ca_certificate);
+        if (expires_ms == 0)
+            continue;
+        write_labels(exposition, name, i);
+        encoder_print(exposition->out, "} %" PRIu64 "\n", expires_ms / 1000);
     }
 }
 
@@ -263,6 +278,7 @@ void metrics_write_publishers(struct encoder *out, const struct backend_result *
     write_state(&exposition);
     write_halted(&exposition);
     write_certificates(&exposition);
+    write_authorities(&exposition);
     write_in_flight(&exposition);
     write_diagnoses(&exposition);
     write_classes(&exposition);

@@ -263,7 +263,8 @@ static const char *remedy(const struct attempt *error)
     case ATTEMPT_DNS:
         return "Correct the name, or its DNS record.";
     case ATTEMPT_TLS:
-        return "Check the certificates of the target and of the publisher.";
+        return "Check the certificates of the target and of the publisher. For a self-signed "
+               "certificate or a private CA, set ca_certificate.";
     case ATTEMPT_POLICY:
         return "Correct the publisher's URL, or allow the address with --target-allow (a "
                "customer's with --customer-allow).";

@@ -3,7 +3,9 @@
 #include "base/bounds.h"
 #include "base/text_file.h"
 
+#include <assert.h>
 #include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -19,14 +21,28 @@ json_t *credential_of(struct slice text)
     return text.length > 0 ? json_stringn((const char *)text.data, text.length) : NULL;
 }
 
-json_t *credential_read(const char *path)
+static const char *why_unusable(int number, size_t length)
+{
+    static_assert(CREDENTIAL_BYTES_MAX == 32 * 1024, "as the text says");
+    if (number != 0)
+        return strerror(number);
+    return length == CREDENTIAL_BYTES_MAX
+               ? "it has 32 KiB or more; of a bundle, keep only the certificates that are needed"
+               : "it is blank, or is not UTF-8 or UTF-16 text; certificates and keys must be PEM, "
+                 "not DER";
+}
+
+json_t *credential_read(const char *path, const char **ret_why)
 {
     char text[CREDENTIAL_BYTES_MAX];
     FILE *file = fopen(path, "re");
+    size_t length = file == NULL ? 0 : fread(text, 1, sizeof text, file);
+    int number = file == NULL || ferror(file) ? errno : 0;
+    bool whole = length < sizeof text && number == 0;
+    if (ret_why != NULL)
+        *ret_why = why_unusable(number, length);
     if (file == NULL)
         return NULL;
-    size_t length = fread(text, 1, sizeof text, file);
-    bool whole = length < sizeof text && !ferror(file);
     fclose(file);
     struct encoder decoded = {0};
     /* With room for all of it, no copy is left in memory that was freed. */

@@ -10,7 +10,8 @@
 
 /* Returns the text without surrounding white space, or NULL if it is blank or not UTF-8. */
 json_t *credential_of(struct slice text);
-/* The same for a file in any encoding of text_decode(). NULL also if it is too long or unreadable. */
-json_t *credential_read(const char *path);
+/* The same for a file in any encoding of text_decode(). NULL also if it is too long or unreadable,
+ * and then *ret_why (may be NULL) is a static text. */
+json_t *credential_read(const char *path, const char **ret_why);
 
 #endif

@@ -95,7 +95,7 @@ static int find_credential(const json_t *reference, const char *field,
     const char *value = name != NULL ? getenv(name) : NULL;
     if (path != NULL)
         note_file(definition, field, path);
-    *ret = path != NULL    ? credential_read(path)
+    *ret = path != NULL    ? credential_read(path, NULL)
            : value != NULL ? credential_of(slice_text(value))
                            : NULL;
     if (*ret == NULL) {

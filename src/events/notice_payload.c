@@ -37,7 +37,7 @@ static const char *failure_words(enum attempt_class class)
     case ATTEMPT_TLS:
         return "TLS with the target failed.";
     case ATTEMPT_POLICY:
-        return "The target's address is not allowed.";
+        return "The target's address is not allowed, or the request would be too large.";
     case ATTEMPT_EXPIRED:
         return "A message has expired.";
     default:

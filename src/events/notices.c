@@ -1,5 +1,6 @@
 #include "notices.h"
 
+#include "base/authorities.h"
 #include "base/client_certificate.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -370,6 +371,16 @@ void notices_inbox(struct notices *notices, uint32_t topic_id, bool for_size, ui
                            .topic_id = topic_id});
 }
 
+void notices_inbox_id_reused(struct notices *notices, uint32_t topic_id, uint64_t now_ms)
+{
+    report(notices, &(struct event){.type = "inbox.id_reused",
+                                    .text = "has an inbox that has dropped a webhook with a known "
+                                            "inbox_id and another body",
+                                    .at_ms = now_ms,
+                                    .occurrence = now_ms / HOUR_MS,
+                                    .topic_id = topic_id});
+}
+
 /* ---- What only the leader watches ---- */
 
 void notices_keys_low(struct notices *notices, uint32_t node_id, uint64_t now_ms)
@@ -431,23 +442,24 @@ static void watch_certificate(struct notices *notices, struct event event)
 }
 
 /* Returns whether the publisher has one. */
-static bool watch_client_certificate(struct notices *notices, const struct publisher *publisher,
-                                     uint64_t now_ms)
+static bool watch_certificates_of(struct notices *notices, const struct publisher *publisher,
+                                  uint64_t now_ms)
 {
     struct client_certificate certificate;
-    if (!client_certificate_describe(publisher->options.client_certificate, &certificate))
-        return false;
-    struct event event = {.at_ms = now_ms,
-                          .publisher_id = publisher->id,
-                          .certificate = "client",
-                          .expires_ms = certificate.expires_ms};
-    if (expires_soon(&event) && notices->found.count < BOUND_METRICS_TROUBLED)
+    struct event client = {.at_ms = now_ms, .publisher_id = publisher->id, .certificate = "client"};
+    struct event ca = {.at_ms = now_ms, .publisher_id = publisher->id, .certificate = "ca"};
+    if (client_certificate_describe(publisher->options.client_certificate, &certificate))
+        client.expires_ms = certificate.expires_ms;
+    ca.expires_ms = authorities_expire_ms(publisher->options.ca_certificate);
+    if ((expires_soon(&client) || expires_soon(&ca)) &&
+        notices->found.count < BOUND_METRICS_TROUBLED)
         notices->found.ids[notices->found.count++] = publisher->id;
-    watch_certificate(notices, event);
-    return true;
+    watch_certificate(notices, client);
+    watch_certificate(notices, ca);
+    return client.expires_ms != 0 || ca.expires_ms != 0;
 }
 
-static void watch_client_certificates(struct notices *notices, uint64_t now_ms)
+static void watch_publisher_certificates(struct notices *notices, uint64_t now_ms)
 {
     unsigned read = 0;
     if (notices->searched_id == 0) {
@@ -465,7 +477,7 @@ static void watch_client_certificates(struct notices *notices, uint64_t now_ms)
             notices->expiring = notices->found;
             return;
         }
-        read += watch_client_certificate(notices, &each->publisher, now_ms);
+        read += watch_certificates_of(notices, &each->publisher, now_ms);
     }
 }
 
@@ -587,7 +599,7 @@ void notices_tick(struct notices *notices, const struct backend_status *status, 
                 notices->absences[i] = (struct absence){0};
     }
     if (status->leader)
-        watch_client_certificates(notices, now_ms);
+        watch_publisher_certificates(notices, now_ms);
     else
         notices->search_again = true;
 }

@@ -42,11 +42,13 @@ bool notices_backlog(struct notices *notices, const struct publisher_view *view,
 
 /* Takes the finding that an inbox keeps refusing, or has refused a request for its size. */
 void notices_inbox(struct notices *notices, uint32_t topic_id, bool for_size, uint64_t now_ms);
+/* Takes the finding that it has dropped a webhook with a known id and another body. */
+void notices_inbox_id_reused(struct notices *notices, uint32_t topic_id, uint64_t now_ms);
 
 /* Takes the leader's finding that most idempotency keys are in use. */
 void notices_keys_low(struct notices *notices, uint32_t node_id, uint64_t now_ms);
 
-/* The first publishers whose client certificates expire within a week. */
+/* The first publishers whose client or CA certificates expire within a week. */
 struct expiring {
     uint32_t ids[BOUND_METRICS_TROUBLED];
     uint32_t count;

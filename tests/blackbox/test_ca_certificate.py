@@ -1,8 +1,11 @@
 """A publisher that trusts its endpoint's own certificate, and those beside it that do not."""
 
+from datetime import datetime, timedelta, timezone
+
 import pytest
 
 from certificates import Authority
+from node import run_program, wait_until
 from raw_receiver import RawReceiver, read_request
 from test_client_certificates import faults_of
 from test_customers import limited, new_token, patch
@@ -104,3 +107,25 @@ def test_it_gets_a_warning_if_all_its_certificates_have_expired(trusting, own, n
     old, new = own.issue("old", expired=True)[0].read_text(), own.file.read_text()
     for pem in (old, old + new, new + old):
         assert (b"has expired" in patch(trusting, made, ca_certificate=pem).body) == (pem == old)
+
+
+def test_its_expiry_is_a_field_a_metric_and_an_event(node, own):
+    wait_level(node)
+    node.topic()
+    node.topic("postoffice.events")
+    end = datetime.now(timezone.utc).replace(microsecond=0) + timedelta(days=2)
+    pem = own.issue("soon", end=f"{end:%Y%m%d%H%M%SZ}")[0].read_text()
+    made = node.publisher("https://127.0.0.1:9/", ca_certificate=pem)
+    assert datetime.fromisoformat(made["ca_certificate_expires_at"]) == end
+    lines = node.get("/metrics").body.decode().splitlines()
+    (series,) = (each for each in lines if each.startswith("postoffice_publisher_ca_certificate"))
+    assert int(series.split()[-1]) == end.timestamp()
+    wait_until(lambda: node.messages("attr.type=certificate.expiring"), "the event is there")
+
+
+def test_the_command_says_why_it_cannot_read_the_file(shared, tmp_path):
+    for content, words in [(None, "No such file"), (b"0\x82\x01", "DER"), (b"x" * 40000, "32 KiB")]:
+        if content is not None:
+            (tmp_path / "ca").write_bytes(content)
+        flags = [f"--ca-certificate={tmp_path}/ca", f"--url={shared.url}"]
+        assert words in run_program("publisher", "change", "1", *flags).stderr

@@ -33,6 +33,7 @@ def refusals(node, name):
 def test_every_node_warns_of_a_known_id_with_another_body(cluster):
     inbox(cluster.wait_leader(), "shop", "hmac", **HMAC)
     follower = cluster.followers()[0]
+    follower.topic("postoffice.events")
     answers = [post_hmac(follower, "shop", body) for body in (b"1", b"1", b"2")]
     assert [is_duplicate(each) for each in answers][1:] == [True, True]
     assert len(follower.messages("topic=shop")) == 1
@@ -40,6 +41,8 @@ def test_every_node_warns_of_a_known_id_with_another_body(cluster):
         wait_until(lambda: refusals(node, "shop") == [(200, 1)], "it is listed")
         assert b'{topic="shop",cause="id_reused"} 1' in node.get("/metrics").body
         node.wait_log("check inbox_id")
+    wait_until(lambda: follower.messages("attr.type=inbox.id_reused"), "the event is there")
+    assert b'"trouble":"id_reused"' in follower.get("/api/topics/shop").body
     assert "inbox_id" in run_program("status", f"--url={follower.url}").stdout
 
 

@@ -84,11 +84,11 @@ static int add_member(json_t *body, const struct invocation_value *value)
     }
 }
 
-static int add_credential(json_t *body, const struct invocation_value *value)
+static int add_credential(json_t *body, const struct invocation_value *value, const char **ret_why)
 {
     char name[64];
     member_name(value->flag, name, sizeof name);
-    return json_object_set_new(body, name, credential_read(value->text));
+    return json_object_set_new(body, name, credential_read(value->text, ret_why));
 }
 
 json_t *flag_body(const struct invocation *invocation)
@@ -99,9 +99,10 @@ json_t *flag_body(const struct invocation *invocation)
         if (value->flag->place != PLACE_BODY)
             continue;
         if (value->flag->kind == FLAG_CREDENTIAL && value->text[0] != '\0') {
-            if (add_credential(body, value) != 0)
-                usage_error(invocation, "--%s: nothing can be read from %s", value->flag->name,
-                            setting_text_shown_path(value->text));
+            const char *why;
+            if (add_credential(body, value, &why) != 0)
+                usage_error(invocation, "--%s: nothing can be read from %s: %s", value->flag->name,
+                            setting_text_shown_path(value->text), why);
         } else if (value->flag->kind == FLAG_PUBLISHER) {
             json_object_set_new(
                 body, value->flag->name,
