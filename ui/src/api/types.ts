@@ -1407,7 +1407,7 @@ export interface components {
                 repeated: number;
                 refused: number;
                 /** @enum {string|null} */
-                trouble: "only_refuses" | "too_large" | null;
+                trouble: "only_refuses" | "too_large" | "id_reused" | null;
             } | null;
             /** Format: date-time */
             created_at: string;
@@ -1438,7 +1438,7 @@ export interface components {
                 recovered: number;
             };
         };
-        /** @description Requests that one node has refused with the same reason and header names. */
+        /** @description Requests that one node has refused with the same reason and header names. The status 200 stands for a webhook with a known id but a different body. */
         Refusal: {
             /** Format: date-time */
             last_at: string;
@@ -1571,7 +1571,7 @@ export interface components {
             client_key?: string | null;
             /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
-            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
+            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. They also cover an `oauth_token_url` with the target's scheme, host and port. */
             ca_certificate?: string | null;
             /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
             google_audience?: string | null;
@@ -1675,7 +1675,7 @@ export interface components {
             client_key?: string | null;
             /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
-            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. */
+            /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. They also cover an `oauth_token_url` with the target's scheme, host and port. */
             ca_certificate?: string | null;
             /** @description Requests carry an ID token of the node's Google account with this audience, such as the URL of a Cloud Run service. */
             google_audience?: string | null;
@@ -1801,6 +1801,11 @@ export interface components {
             client_key: string | null;
             body_template?: string | null;
             ca_certificate?: string | null;
+            /**
+             * Format: date-time
+             * @description When the last certificate of `ca_certificate` expires.
+             */
+            ca_certificate_expires_at?: string | null;
             google_audience?: string | null;
             oauth_token_url: string | null;
             oauth_client_id: string | null;

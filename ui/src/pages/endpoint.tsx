@@ -23,7 +23,7 @@ const forCustomers: Record<string, Partial<Option>> = {
 export function endpointOptions(options: Option[], topics: string[]): Option[] {
     const rank = (option: Option): number => Number(!['topic', 'target', 'filter'].includes(option.name))
     return options
-        .filter(({ name }) => name !== 'type' && name !== 'of_customer' && (name !== 'topic' || topics.length > 1))
+        .filter(({ name }) => !['type', 'of_customer', 'google_audience'].includes(name) && (name !== 'topic' || topics.length > 1))
         .map((option): Option =>
             option.name === 'topic'
                 ? { ...option, kind: 'choice', choices: topics.map((one) => [one, one]) }
