@@ -59,7 +59,7 @@ def test_a_retry_takes_discarded_deliveries_last(node, receiver):
     for publisher, discarded in (("2", 1), ("1", 0)):
         told = on_terminal(node, "message", "retry", "1")
         assert node.publisher_state(1)["discarded"] == discarded
-        assert re.findall(r"is sent again to \S+ \(publisher (\d)\)", told) == [publisher]
+        assert re.findall(r"sent again to \S+ by publisher (\d)", told) == [publisher]
         node.wait_backlog(2)
 
 
