@@ -37,6 +37,10 @@ def place(row):
     return row["topic"], row["target"]
 
 
+def names_by_place(rows):
+    return {place(row): row["name"] for row in rows}
+
+
 def random_file(seed, mark):
     places = [(topic, target) for topic in TOPICS for target in TARGETS]
     places = seed.sample(places + [("missing", TARGETS[0]), ("orders", FORBIDDEN)], 4)
@@ -61,7 +65,8 @@ def change_manually(node, seed):
 
 
 def refused(done):
-    return set(re.findall(r"^postoffice: publisher (?:\d+: )?(\S+) -> ([^ ,\n]+)[:,]", done.stderr, re.M))
+    subject = r"^postoffice: publisher (?:\d+: )?(\S+) -> ([^ ,\n]+)[:,]"
+    return set(re.findall(subject, done.stderr, re.M))
 
 
 def test_generated_files_take_no_stranger_keep_their_dry_run_and_fail_entry_by_entry(
@@ -91,10 +96,9 @@ def test_generated_files_take_no_stranger_keep_their_dry_run_and_fail_entry_by_e
                 assert new["name"] in names_of[identity] - {None}, story
 
         assert dry.returncode == real.returncode and real.stdout.startswith(dry.stdout), story
-        made = {place(row): row["name"] for row in after.values() if row["description"] == str(turn)}
-        assert made == {
-            place(one): one["name"] for one in wanted["publishers"] if place(one) not in refused(real)
-        }, story
+        made = [row for row in after.values() if row["description"] == str(turn)]
+        passed = [one for one in wanted["publishers"] if place(one) not in refused(real)]
+        assert names_by_place(made) == names_by_place(passed), story
         assert "answered 409" not in real.stderr, story  # That would not name the holder.
         if real.returncode == 0:
             assert good(apply(node, tmp_path, wanted, *flags)) == "nothing to change\n", story
@@ -111,11 +115,12 @@ def test_a_long_chain_of_moves_is_applied_in_one_run(node, tmp_path):
         assert backlogs(node) == [(number + 1, str(number + shift), 0) for number in range(8)]
 
 
-def test_a_named_entry_changes_its_topic_only_by_pruning_and_loses_no_backlog_unasked(node, tmp_path):
+def test_a_named_entry_changes_its_topic_only_by_pruning_and_loses_nothing_unasked(node, tmp_path):
     node.post("/api/publishers", entry("a", name="crm"))
     node.publish(1)
     before = publishers(node)
-    wanted = {"topics": [{"name": "refunds"}], "publishers": [entry("a", name="crm", topic="refunds")]}
+    moved = entry("a", name="crm", topic="refunds")
+    wanted = {"topics": [{"name": "refunds"}], "publishers": [moved]}
     assert "--prune" in apply(node, tmp_path, wanted).stderr
     assert "--discard-backlog" in apply(node, tmp_path, wanted, "--prune").stderr
     assert publishers(node) == before
@@ -139,7 +144,8 @@ def test_a_file_without_of_customer_moves_the_publisher_and_keeps_the_option(nod
 
 def test_the_leader_retries_only_the_refused_entries_once_the_conflict_is_gone(new_node, tmp_path):
     entries = [entry("a"), entry("b", topic="late"), entry("c", topic="later")]
-    node = new_node(write(tmp_path / "file", {"topics": [{"name": "orders"}], "publishers": entries}))
+    wanted = {"topics": [{"name": "orders"}], "publishers": entries}
+    node = new_node(write(tmp_path / "file", wanted))
 
     def wait_reason(words):
         wait_until(lambda: words in (state_of_file(node)["reason"] or ""), words)

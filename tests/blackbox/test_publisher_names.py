@@ -121,7 +121,8 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
     lines = on_terminal(node, "status").splitlines()
     assert lines[0] == "production: 1 of 1 node is up and accepts messages."
     for line, (host, cause, count) in zip(lines[2:], wanted):
-        assert re.match(rf"  {host} +{cause.replace('answers', 'returns')} +{count} publishers, {count} ", line), lines
+        shown = cause.replace("answers", "returns")
+        assert re.match(rf"  {host} +{shown} +{count} publishers, {count} ", line), lines
     assert f'publisher_info{{publisher="1",topic="orders",host="{hosts[0]}"' in scrape(node)
 
     def paused():
