@@ -34,13 +34,17 @@ static int carry_out(struct store *store, struct topic_state *topic, const struc
 }
 
 /* Returns whether a request is taken although its plan is too small: only time was lacking, so the
- * background will remove the rest. A backlog does not count, because nothing may lie behind it. */
+ * background will remove the rest. A backlog counts only if it can be dropped, because nothing may lie
+ * behind it. */
 static bool gets_room_later(const struct store *store, const struct topic_state *topic,
                             const struct room *room)
 {
-    return store->level >= FEATURE_LEVEL_ROOM_LATER && room->unfinished &&
+    if (!room->unfinished || topic->row.scheduled_bytes + room->request_bytes > topic->bytes_max)
+        return false;
+    if (room->drops_last)
+        return room_suffices_twice(room);
+    return store->level >= FEATURE_LEVEL_ROOM_LATER &&
            topic->removable_index == store->entry_index &&
-           topic->row.scheduled_bytes + room->request_bytes <= topic->bytes_max &&
            (topic->row.bytes + room->request_bytes) / 2 < topic->bytes_max;
 }
 
@@ -85,6 +89,10 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
                     struct command_result *result, struct error *error)
 {
     struct room room = {.purpose = ROOM_REQUEST,
+                        .topic = &topic->row,
+                        .limit = topic->bytes_max,
+                        .drops_last = store->level >= FEATURE_LEVEL_DROP_LAST &&
+                                      topic->when_full == WHEN_FULL_DROP_OLDEST,
                         .request_bytes = bytes,
                         .work_max = bytes / ROOM_REQUEST_BYTES_PER_WORK};
     int rc = 0;
@@ -96,6 +104,7 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
     } else {
         rc = make(store, topic, &room, result, error);
     }
+    room.freed = 0; /* The topic's size has it now. */
     result->filled =
         topic->row.bytes + bytes <= topic->bytes_max || gets_room_later(store, topic, &room);
     if (room.unfinished && !result->filled)

@@ -43,6 +43,11 @@ bool room_suffices(const struct room *room)
     return minus(room->topic->bytes, room->freed) + room->request_bytes <= room->limit;
 }
 
+bool room_suffices_twice(const struct room *room)
+{
+    return (minus(room->topic->bytes, room->freed) + room->request_bytes) / 2 < room->limit;
+}
+
 /* ---- Walking ---- */
 
 static bool may_go_on(const struct room *room)
@@ -202,8 +207,10 @@ static int drop(struct walk *walk)
     uint64_t fixed = room->topic->scheduled_bytes;
     uint32_t swept = 0;
     struct log_pair pair;
+    bool may_find_settled = room->drops_last && room->unfinished;
     int rc = 0;
-    while (must_drop(room, fixed, 1) && (rc = log_walk_next(&walk->log, &pair, walk->error)) == 0) {
+    while (must_drop(room, fixed, 1) && !(may_find_settled && room_suffices_twice(room)) &&
+           (rc = log_walk_next(&walk->log, &pair, walk->error)) == 0) {
         if (swept < room->swept_count && room->messages[swept].position == pair.position) {
             swept++;
             continue;

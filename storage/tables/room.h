@@ -8,6 +8,7 @@
  *    when one of its deliveries is settled. So a backlog is examined once, however long it stays.
  * 2. WHEN_FULL_DROP_OLDEST then takes needed messages, if the request still does not fit or the topic is
  *    still nearly full. Both marks count only the space that scheduled and open messages leave.
+ *    A request whose sweep is unfinished drops only what it needs to stay within twice the limit.
  *
  * *Work* is counted in lookups of a row, of about a microsecond each. The results of apply depend on all
  * numbers here.
@@ -43,6 +44,7 @@ struct room {
     uint32_t publisher_count;
     uint64_t request_bytes; /* What shall fit; 0: nothing. */
     uint64_t work_max;
+    bool drops_last; /* FEATURE_LEVEL_DROP_LAST */
     /* The result: first the messages of the sweep, then the needed ones. Both parts ascend. */
     struct expired *messages;
     uint32_t count;
@@ -61,5 +63,7 @@ int room_plan(struct transaction *transaction, struct room *room, struct error *
 void room_close(struct room *room);
 /* Returns whether the request fits once the plan is carried out. */
 bool room_suffices(const struct room *room);
+/* The same for twice the limit. */
+bool room_suffices_twice(const struct room *room);
 
 #endif

@@ -141,7 +141,8 @@ static void test_a_retry_keeps_its_history(void **state)
     assert_int_equal(count, 1);
     assert_int_equal(items[0].attempts, 1);
     /* It was tried at 1499; by a clock that was set back since, in future. */
-    struct due_range rest = {2500, UINT64_MAX, 1400, 1500, false, false};
+    struct due_range rest = {
+        .from_ms = 2500, .upto_ms = UINT64_MAX, .since_ms = 1400, .now_ms = 1500};
     expect_ok(query_due(view, 1, rest, 10, 1000, &story.fixture.arena, &items, &count, &next_due_ms,
                         &error),
               &error);

@@ -240,6 +240,55 @@ static void test_a_backlog_that_is_too_long_to_examine_keeps_the_limit(void **st
     assert_int_equal(kept(), 60000);
 }
 
+/* Returns how many are dropped of a backlog that fits, but is longer than one sweep. */
+static uint64_t dropped_beside_settled(uint64_t seed)
+{
+    uint64_t random = random_seed(seed);
+    uint32_t backlog = ROOM_SKIPPED_WORK + random_below(&random, ROOM_SKIPPED_WORK);
+    uint64_t dropped = 0;
+    begin(WHEN_FULL_DROP_OLDEST, 2 * backlog, 1, FILTER);
+    publish(backlog, WANTED);
+    for (int i = 0; i < 8; i++) {
+        struct command_result result =
+            publish(backlog / 4 + random_below(&random, backlog / 4), EXCLUDED);
+        assert_int_equal(result.code, 0);
+        dropped += result.dropped;
+    }
+    for (int i = 0; kept() > 2 * backlog; i++) {
+        assert_true(i < 1000);
+        dropped += step(0).dropped;
+    }
+    return dropped;
+}
+
+static void test_no_waiting_message_is_dropped_while_settled_ones_could_go(void **state)
+{
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        assert_int_equal(dropped_beside_settled(seed), 0);
+        end(state);
+    }
+    feature_level = FEATURE_LEVEL_DROP_LAST - 1;
+    assert_true(dropped_beside_settled(1) > 0);
+}
+
+static void test_requests_drop_from_twice_the_limit_on_and_are_not_refused(void **state)
+{
+    enum { LIMIT = 2 * ROOM_SKIPPED_WORK, BULK = LIMIT / 2 };
+    uint64_t dropped = 0;
+    (void)state;
+    begin(WHEN_FULL_DROP_OLDEST, LIMIT, 1, FILTER);
+    for (int i = 0; i < 8; i++) {
+        struct command_result result = publish(BULK, WANTED);
+        assert_int_equal(result.code, 0);
+        assert_in_range(kept(), result.dropped > 0 ? 2 * LIMIT - 1 : 0, 2 * LIMIT);
+        dropped += result.dropped;
+    }
+    assert_true(dropped > 0);
+    for (int i = 0; i < 200; i++)
+        step(0);
+    assert_in_range(kept(), LIMIT / 2, LIMIT);
+}
+
 /* Returns how much is kept of a long answer to a new message. It looks only at every hundredth, because that commits. */
 static size_t answer_kept(void)
 {
@@ -304,6 +353,10 @@ static void test_ranges_are_part_of_the_true_set(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_no_waiting_message_is_dropped_while_settled_ones_could_go,
+                                  end),
+        cmocka_unit_test_teardown(test_requests_drop_from_twice_the_limit_on_and_are_not_refused,
+                                  end),
         cmocka_unit_test_teardown(test_room_is_found_behind_a_backlog, end),
         cmocka_unit_test_teardown(test_what_nobody_needs_goes_first, end),
         cmocka_unit_test_teardown(test_a_refused_request_removes_nothing, end),
