@@ -80,9 +80,16 @@ enum {
      * room. */
     BOUND_RECORD_BYTES = 64 * 1024 * 1024,
     /* Left free on the disk beside whatever is asked for: when publishing is refused, all that
-     * waits (BOUND_PROPOSAL_BYTES, BOUND_APPLY_BYTES) and a commit are still to be stored, and a
-     * store that has no room for them ends the node. No segment is allocated that would take it. */
+     * waits (BOUND_PROPOSAL_BYTES, BOUND_APPLY_BYTES) and a commit are still to be stored.
+     * No segment is allocated that would take it. */
     BOUND_DISK_ROOM_BYTES = 128 * 1024 * 1024,
+    /* A successful delivery's result and its index by time, with their share of partly filled pages. */
+    BOUND_DELIVERY_BYTES = 96,
+    /* A commit that finds no space ends the node. So with this much left to the store, deliveries
+     * stop, then discards, and at last apply. Deleting and retention work in between. */
+    BOUND_SPACE_DELIVERY_BYTES = 16 * 1024 * 1024,
+    BOUND_SPACE_DISCARD_BYTES = 12 * 1024 * 1024,
+    BOUND_SPACE_APPLY_BYTES = 8 * 1024 * 1024,
     /* The store commits after this time at the latest. Nothing acknowledged depends on it: the log
      * is durable, and a start applies it again. */
     BOUND_COMMIT_MS = 5000,

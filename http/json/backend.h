@@ -361,6 +361,9 @@ struct backend_status {
     uint64_t commit_index;
     uint32_t level; /* storage/model/feature_level.h */
     bool level_held;
+    bool store_full;                /* This node leads, and refuses messages for lack of space. */
+    uint64_t retention_seconds;     /* The default that is in effect. */
+    uint64_t retention_min_seconds; /* 0: not set. */
     uint64_t applied_index;
     struct state_hash state_hash; /* Of the store, some milliseconds ago. */
     bool leader;
@@ -415,6 +418,8 @@ struct backend_metrics {
     uint64_t store_file_bytes;
     uint64_t store_reusable_bytes;
     uint64_t store_limit_bytes;
+    uint64_t retention_seconds;
+    uint64_t retention_min_seconds;
     uint64_t store_commits;
     uint64_t store_commit_us;
     uint64_t indexed_message_id;

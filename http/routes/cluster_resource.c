@@ -100,6 +100,10 @@ void cluster_get(struct request *request)
     json_member_u64(&json, "commit_index", status.commit_index);
     json_member_u64(&json, "level", status.level);
     json_member_boolean(&json, "level_held", status.level_held);
+    if (status.retention_min_seconds != 0) {
+        json_member_u64(&json, "retention_seconds", status.retention_seconds);
+        json_member_u64(&json, "retention_min_seconds", status.retention_min_seconds);
+    }
     json_write_name(&json, "members");
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < status.member_count; i++)

@@ -65,8 +65,10 @@ static bool disk_has_room(const struct indexer *indexer)
     if (statvfs(indexer->directory, &disk) != 0)
         return false;
     uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    /* The store's free pages are no use to the index, but let it have half of the reserve. */
     return free_bytes >= indexer->free_bytes_min ||
-           (store_space(indexer->store, &space, NULL) == 0 &&
+           (free_bytes >= indexer->free_bytes_min / 2 &&
+            store_space(indexer->store, &space, NULL) == 0 &&
             watermarks_has_space(&space, free_bytes, indexer->free_bytes_min));
 }
 

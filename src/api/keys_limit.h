@@ -1,7 +1,7 @@
 /* keys_limit.h - how many idempotency keys a leader keeps if --max-idempotency-keys is not set.
  *
- * Keys must not fill the store: messages without a key would then be refused too, and only requests
- * with a key remove expired ones. Thread: any; no state. */
+ * Keys must not fill the store: messages without a key would then be refused too.
+ * Thread: any; no state. */
 #ifndef POSTOFFICE_API_KEYS_LIMIT_H
 #define POSTOFFICE_API_KEYS_LIMIT_H
 

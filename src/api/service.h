@@ -16,6 +16,7 @@
 #include "src/leader/disk_watch.h"
 #include "src/leader/dispatcher.h"
 #include "src/leader/handover.h"
+#include "src/leader/maintenance.h"
 #include "src/origin/recovery.h"
 #include "src/replication/gateway.h"
 #include "src/replication/proposer.h"
@@ -64,6 +65,7 @@ struct service_parts {
     uint32_t node_id;
     struct watermarks watermarks;
     const struct disk_watch *disk_watch;
+    const struct maintenance *maintenance;
     const struct level_raise *level_raise;
     uint64_t topic_bytes_max; /* --topic-max-bytes */
     bool keys_limit_grows;    /* --max-idempotency-keys is not set. */

@@ -7,8 +7,6 @@
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
-#include <sys/param.h>
-
 enum { WARN_PERCENT = 80, LOG_EVERY_MS = 60 * 60 * 1000 };
 
 static int run_count(struct service_read *read, struct view *view, struct error *error)
@@ -46,32 +44,6 @@ void service_key_applied(struct service *service)
     service->keys.used_after = catalog_applied_index(service->parts.catalog);
 }
 
-static uint64_t disk_for_store(uint64_t store_bytes, uint64_t free_bytes, uint64_t reserve_bytes)
-{
-    return MAX(store_bytes + free_bytes, reserve_bytes) - reserve_bytes;
-}
-
-/* Every member stores all keys. One that is down counts with its last report. */
-static uint64_t smallest_disk(const struct service_parts *parts)
-{
-    const struct writer_statistics own = writer_statistics(parts->writer);
-    uint64_t least =
-        disk_for_store(own.space.file_bytes, own.disk_free_bytes, parts->watermarks.free_bytes_min);
-    struct cluster_member members[PEERS_MAX];
-    unsigned count = cluster_members(parts->cluster, members, PEERS_MAX);
-    for (unsigned i = 0; i < count; i++) {
-        const struct peer_report *report =
-            peers_find(gateway_peers(parts->gateway), members[i].node_id);
-        if (report == NULL || report->figures.disk_total_bytes == 0)
-            continue;
-        const struct peer_figures *its = &report->figures;
-        uint64_t bytes =
-            disk_for_store(its->store_bytes, its->disk_free_bytes, its->disk_reserve_bytes);
-        least = MIN(least, bytes);
-    }
-    return least;
-}
-
 /* The limit waits for the level too: a leader of an older version would refuse all new keys beside
  * more than its own default. */
 static void tell_proposer(struct service *service)
@@ -83,9 +55,9 @@ static void tell_proposer(struct service *service)
         proposer_set_keys_window(parts->proposer, parts->keys_window_ms);
     if (!parts->keys_limit_grows)
         return;
-    proposer_set_keys_max(parts->proposer,
-                          keys_limit(smallest_disk(parts), parts->watermarks.store_bytes_max,
-                                     service->keys.count, service->keys.bytes));
+    proposer_set_keys_max(parts->proposer, keys_limit(disk_watch_smallest(parts->disk_watch),
+                                                      parts->watermarks.store_bytes_max,
+                                                      service->keys.count, service->keys.bytes));
 }
 
 void service_watch_keys(struct service *service)

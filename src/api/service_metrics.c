@@ -58,6 +58,8 @@ static void fill_metrics(struct service *service, struct backend_metrics *ret_me
         .disk_free_bytes = writer->disk_free_bytes,
         .disk_reserve_bytes = watermarks->free_bytes_min,
         .disk_room_bytes = cluster.no_space ? 0 : watermarks_room(writer, watermarks),
+        .retention_seconds = maintenance_retention_seconds(service->parts.maintenance),
+        .retention_min_seconds = watermarks->retention_min_seconds,
         .store_limit_bytes = watermarks->store_bytes_max,
         .definitions_unapplied = service->parts.definitions->reason[0] != '\0',
         .idempotency_keys_limit = proposer_keys_max(service->parts.proposer),

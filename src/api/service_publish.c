@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
 #include <stdlib.h>
@@ -20,15 +21,6 @@ struct service_batch {
     uint32_t open; /* Commands without a result. */
     struct backend_outcome outcomes[];
 };
-
-static const char *space_problem(struct service *service)
-{
-    const char *problem =
-        watermarks_reason(service_statistics(service), &service->parts.watermarks);
-    if (problem == NULL && cluster_no_space(service->parts.cluster))
-        return "no space for the next segment of the log";
-    return problem != NULL ? problem : disk_watch_reason(service->parts.disk_watch);
-}
 
 int service_publish_check(struct service *service, size_t size, const char **ret_detail)
 {
@@ -45,7 +37,7 @@ int service_publish_check(struct service *service, size_t size, const char **ret
                       "takes at once: send fewer";
     if (rc != 0)
         return rc;
-    *ret_detail = space_problem(service);
+    *ret_detail = disk_watch_reason(service->parts.disk_watch, service_statistics(service));
     return *ret_detail != NULL ? ERR_NO_SPACE : 0;
 }
 
@@ -86,6 +78,10 @@ static void propose(struct service *service, uint32_t topic_id,
         service->published_bytes += message.payload.length;
     }
     command_end(out, begun);
+    /* A notice may be the one that tells of the limit. */
+    if (publish->idempotency != NULL && publish->idempotency->route == IDEMPOTENT_NOTICE &&
+        catalog_identity(service->parts.catalog)->level >= FEATURE_LEVEL_KEYS_MAX)
+        command_set_keys_max(out, begun, UINT32_MAX);
     proposer_end(service->parts.proposer, done, context, token);
     struct command command;
     if (proposer_can_grant_early(service->parts.proposer, &command))
@@ -191,7 +187,6 @@ void service_publish_notices(struct service *service)
 {
     struct backend_status status;
     const struct notice *notice;
-    const char *detail;
     service_status(service, &status);
     notices_tick(service->parts.notices, &status, clock_wall_ms());
     const struct topic *topic =
@@ -200,7 +195,9 @@ void service_publish_notices(struct service *service)
         const struct idempotency key = {.route = IDEMPOTENT_NOTICE, .key = notice->name};
         const struct backend_publish publish = {
             .messages = &notice->message, .count = 1, .idempotency = &key};
-        if (service_publish_check(service, encoded_size(&publish), &detail) != 0)
+        /* Notices may use the reserve, as deliveries do. */
+        if (proposer_check(service->parts.proposer, encoded_size(&publish)) != 0 ||
+            disk_watch_is_exhausted(service->parts.disk_watch))
             return;
         if (topic != NULL)
             propose(service, topic->id, &publish, on_notice_published, NULL, 0);

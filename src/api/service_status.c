@@ -120,9 +120,13 @@ void service_probe(struct service *service, const struct cluster_status *cluster
     status->removed = cluster->state == MEMBER_REMOVED;
     note_leader(service, cluster);
     bool seen = sees_leader(service, clock_ms());
+    bool lacks_space = writer_lacks_space(service->parts.writer);
+    service->caught_up &= !lacks_space;
     status->ready = status->live && seen && service->caught_up && !service->shutting_down;
     if (service->shutting_down)
         status->ready_reason = "this node is shutting down";
+    else if (lacks_space)
+        status->ready_reason = "its disk is full: it cannot apply the log until there is space";
     else if (!status->ready && cluster->waits_for != NULL)
         status->ready_reason = cluster->waits_for;
     else if (!status->ready && (cluster->state == MEMBER_JOINING || rebuild.active))
@@ -245,6 +249,7 @@ static struct peer_figures own_figures(struct service *service)
                         : watermarks_room(writer, &service->parts.watermarks);
     return (struct peer_figures){.disk_room_bytes = room,
                                  .disk_full = room == 0,
+                                 .left_bytes = writer->left_bytes | 1,
                                  .started_ms = service->started_ms,
                                  .disk_free_bytes = writer->disk_free_bytes,
                                  .disk_total_bytes = writer->disk_total_bytes,
@@ -261,13 +266,13 @@ static void fill_figures(struct service *service, struct backend_member *member,
                          const struct peer_figures *figures)
 {
     const struct writer_statistics *writer = service_statistics(service);
+    const struct watermarks *limits = &service->parts.watermarks;
     uint64_t room = figures->disk_room_bytes;
     member->disk_low =
         figures->disk_full ||
-        (room > 0 && (room < figures->disk_reserve_bytes || watermarks_is_low(writer, room)));
-    member->store_low =
-        member->id == service->parts.node_id &&
-        watermarks_is_low(writer, watermarks_store_room(writer, &service->parts.watermarks));
+        (room > 0 && watermarks_is_low(writer, limits, room, figures->disk_reserve_bytes));
+    member->store_low = member->id == service->parts.node_id &&
+                        watermarks_is_low(writer, limits, watermarks_store_room(writer, limits), 0);
     member->started_ms = figures->started_ms;
     member->disk_free_bytes = figures->disk_free_bytes;
     member->disk_total_bytes = figures->disk_total_bytes;
@@ -404,6 +409,9 @@ void service_status(void *context, struct backend_status *ret_status)
         .leader = cluster.leading,
         .definitions = *service->parts.definitions,
         .level = identity->level,
+        .store_full = service->parts.disk_watch->refuses,
+        .retention_seconds = maintenance_retention_seconds(service->parts.maintenance),
+        .retention_min_seconds = service->parts.watermarks.retention_min_seconds,
         .level_held = level_raise_is_held(service->parts.catalog),
     };
     fill_members(service, &cluster, ret_status);

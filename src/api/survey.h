@@ -27,6 +27,9 @@ struct held {
     uint64_t all;
     uint64_t most; /* Those of the publisher with the most. */
     uint32_t publisher_id;
+    /* The same without the messages that a filter has yet to examine. */
+    uint64_t most_certain;
+    uint32_t certain_id;
 };
 
 struct survey {
@@ -40,10 +43,11 @@ struct survey {
 
     struct topic_losses *losses; /* By ascending id. */
     uint32_t loss_count;
-    struct encoder recovered;   /* The ids of the topics with recovery, as u32. */
-    struct table held;          /* By topic, a struct held. */
-    uint64_t topic_bytes;       /* Of all topics. */
-    struct host_troubles hosts; /* Metrics leave it without a list. */
+    struct encoder recovered;         /* The ids of the topics with recovery, as u32. */
+    struct table held;                /* By topic, a struct held. */
+    struct store_holder maybe_holder; /* As the list's holder, if filters excluded nothing. */
+    uint64_t topic_bytes;             /* Of all topics. */
+    struct host_troubles hosts;       /* Metrics leave it without a list. */
     struct topic_size {
         uint32_t id;
         uint64_t bytes;

@@ -66,6 +66,12 @@ static void count_held(struct survey *survey, const struct publisher_view *view)
         held->most = count;
         held->publisher_id = view->publisher.id;
     }
+    if (view->publisher.options.filter.length > 0)
+        count = view->counts.retrying + view->counts.dead + view->counts.ambiguous;
+    if (count > held->most_certain) {
+        held->most_certain = count;
+        held->certain_id = view->publisher.id;
+    }
 }
 
 static void sort_in(void *context, const struct publisher_view *view)

@@ -6,10 +6,9 @@
 
 enum { HOLDER_SHARE = 100 }; /* A publisher with less than one part in so many is not named. */
 
-void survey_find_holder(struct survey *survey)
+static void describe_holder(struct survey *survey, struct store_holder *holder)
 {
     struct trouble_list *list = survey->list;
-    struct store_holder *holder = &list->holder;
     const struct catalog_publisher *known =
         catalog_publisher(survey->service->parts.catalog, holder->publisher_id);
     if (known == NULL || holder->bytes < survey->topic_bytes / HOLDER_SHARE) {
@@ -18,6 +17,12 @@ void survey_find_holder(struct survey *survey)
     }
     holder->topic = (const char *)arena_copy(list->arena, known->publisher.topic).data;
     holder->host = (const char *)target_host(known->publisher.options.target, list->arena).data;
+}
+
+void survey_find_holder(struct survey *survey)
+{
+    describe_holder(survey, &survey->list->holder);
+    describe_holder(survey, &survey->maybe_holder);
 }
 
 static const char *describe_sizes(struct survey *survey, const struct backend_member *member)
@@ -40,6 +45,25 @@ static const char *describe_sizes(struct survey *survey, const struct backend_me
     return sizes;
 }
 
+static void add_retention(struct survey *survey, struct trouble_entry *entry)
+{
+    struct trouble_list *list = survey->list;
+    const struct store_holder *maybe = &survey->maybe_holder;
+    entry->advice = troubles_print(
+        list, "%s Settled messages stay until their topic's retention is over. %s", entry->advice,
+        survey->service->parts.watermarks.retention_min_seconds == 0
+            ? "Shorten it with `topic change --retention-seconds`, or set --retention-min, which "
+              "removes the oldest early when space runs out."
+            : "--retention-min does not free enough: lower it, or use `topic change "
+              "--retention-seconds` for the topics that it spares.");
+    if (maybe->bytes > 2 * list->holder.bytes)
+        entry->advice =
+            troubles_print(list,
+                           "%s If that frees too little, look at publisher %u of %s: it has a "
+                           "backlog, but holds only the messages that its filter selects.",
+                           entry->advice, maybe->publisher_id, maybe->topic);
+}
+
 static void add(struct survey *survey, enum trouble_kind kind, const struct backend_member *member,
                 bool by_disk, const char *text)
 {
@@ -56,6 +80,10 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct back
                   list, "Free or enlarge the disk, or lower --min-free-bytes, which keeps %s free.",
                   troubles_size(list, member->disk_reserve_bytes))
             : "Raise --max-store-bytes.";
+    if (!by_disk)
+        entry->text = troubles_print(
+            list, "%s The limit is %s, and messages are refused at 90 %% of it.", entry->text,
+            troubles_size(list, survey->service->parts.watermarks.store_bytes_max));
     if (holder->publisher_id != 0) {
         entry->text = troubles_print(list, "%s Publisher %u of %s holds about %s for %s.",
                                      entry->text, holder->publisher_id, holder->topic,
@@ -66,10 +94,15 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct back
             entry->advice);
         entry->command = troubles_print(list, "postoffice publisher show %u", holder->publisher_id);
     } else if (survey->topic_bytes > 0) {
-        entry->advice = troubles_print(
-            list, "%s Settled messages stay until their topic's retention is over.", entry->advice);
         entry->command = "postoffice topic list";
     }
+    if (survey->topic_bytes > 0)
+        add_retention(survey, entry);
+    if (survey->service->keys.bytes > member->store_bytes / 2)
+        entry->advice = troubles_print(
+            list,
+            "%s Idempotency keys have taken most of the space, and stay for --idempotency-window.",
+            entry->advice);
 }
 
 static uint64_t store_room(struct survey *survey)
@@ -80,8 +113,14 @@ static uint64_t store_room(struct survey *survey)
 
 void survey_add_no_room(struct survey *survey, const struct backend_member *own, const char *reason)
 {
+    const char *deliveries =
+        disk_watch_is_exhausted(survey->service->parts.disk_watch)
+            ? "Deliveries have stopped too, because the reserve is used up. Deleting and retention "
+              "go on."
+            : "Deliveries go on. But a failing publisher sends only one request every "
+              "seconds_retry, attempts keep no texts, and replays of settled messages wait.";
     add(survey, TROUBLE_DISK_FULL, own, own->disk_full || store_room(survey) > 0,
-        troubles_print(survey->list, "Messages are refused: %s. Deliveries go on.", reason));
+        troubles_print(survey->list, "Messages are refused: %s. %s", reason, deliveries));
 }
 
 void survey_check_room(struct survey *survey, const struct backend_member *member)

@@ -194,11 +194,16 @@ static void rank_holder(struct survey *survey, const struct topic *topic)
 {
     const struct held *held = table_get(&survey->held, topic->id);
     uint64_t stored = topic->messages - topic->gone + topic->scheduled;
-    uint64_t bytes = held != NULL && stored > 0 ? topic->bytes / stored * held->most : 0;
     survey->topic_bytes += topic->bytes;
-    if (held != NULL && bytes > survey->list->holder.bytes)
-        survey->list->holder =
-            (struct store_holder){.publisher_id = held->publisher_id, .bytes = bytes};
+    if (held == NULL || stored == 0)
+        return;
+    uint64_t mean = topic->bytes / stored;
+    if (mean * held->most_certain > survey->list->holder.bytes)
+        survey->list->holder = (struct store_holder){.publisher_id = held->certain_id,
+                                                     .bytes = mean * held->most_certain};
+    if (mean * held->most > survey->maybe_holder.bytes)
+        survey->maybe_holder =
+            (struct store_holder){.publisher_id = held->publisher_id, .bytes = mean * held->most};
 }
 
 static int check(struct survey *survey, struct view *view, const struct topic *topic,

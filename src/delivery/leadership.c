@@ -303,6 +303,19 @@ bool leadership_trusts_clock(const struct leadership *leadership, uint64_t now_m
     return restrictions_trust_clock(&leadership->restrictions, now_ms);
 }
 
+void leadership_set_full(struct leadership *leadership, bool full)
+{
+    bool ends = leadership->restrictions.full && !full;
+    leadership->restrictions.full = full;
+    if (ends && leadership->scheduler != NULL)
+        scheduler_restricted(leadership->scheduler);
+}
+
+bool leadership_is_draining(const struct leadership *leadership)
+{
+    return leadership->restrictions.draining;
+}
+
 bool leadership_is_drained(const struct leadership *leadership)
 {
     return leadership->restrictions.draining &&

@@ -73,8 +73,12 @@ bool leadership_is_running(const struct leadership *leadership);
 void leadership_drain(struct leadership *leadership);
 /* Delivers again, beginning with a takeover, if this node still leads. */
 void leadership_resume(struct leadership *leadership, uint64_t now_ms);
+bool leadership_is_draining(const struct leadership *leadership);
 /* Returns whether it drains, and nothing is open any more. */
 bool leadership_is_drained(const struct leadership *leadership);
+
+/* Says whether messages are refused for lack of space. */
+void leadership_set_full(struct leadership *leadership, bool full);
 
 /* Trusts this node's wall clock while it shows at most `upto_ms`; 0: not at all. Without trust
  * nothing is released and nothing expires. At first there is no limit. */

@@ -252,6 +252,7 @@ void pipeline_grant_early(struct pipeline *pipeline, const struct prefetched *me
 void pipeline_replan(struct pipeline *pipeline, uint64_t now_ms)
 {
     breaker_probe_by(&pipeline->controller.breaker, now_ms);
+    pipeline->controller.failed_ms = 0;
     pipeline->retries.replan.since_ms = 0;
     pipeline->retries.replan.from_ms = now_ms;
 }

@@ -142,6 +142,9 @@ struct restrictions {
     bool sequences;
     bool origins; /* The cluster has FEATURE_LEVEL_ORIGINS. */
     bool brief;   /* And FEATURE_LEVEL_BRIEF. */
+    /* The store is full, and has space reserved only for successes. So attempts keep no texts, and a
+     * publisher that fails sends one request every retry_seconds. */
+    bool full;
 };
 
 static inline bool restrictions_trust_clock(const struct restrictions *restrictions,

@@ -251,11 +251,18 @@ static inline uint32_t pipeline_window(const struct pipeline *pipeline)
     return controller_window_max(&pipeline->options);
 }
 
+static inline bool pipeline_saves_space(const struct pipeline *pipeline)
+{
+    return pipeline->restrictions->full && controller_is_failing(&pipeline->controller);
+}
+
 /* Returns how many messages may be in flight now: what the controller and pipeline_limit() allow of
  * the window. */
 static inline uint32_t pipeline_window_now(const struct pipeline *pipeline, uint64_t now_ms)
 {
     uint32_t window = controller_window(&pipeline->controller, &pipeline->options, now_ms);
+    if (window > 1 && pipeline_saves_space(pipeline))
+        window = 1;
     uint64_t limit = (uint64_t)pipeline->requests_max * controller_request_max(&pipeline->options);
     return limit < window ? (uint32_t)limit : window;
 }

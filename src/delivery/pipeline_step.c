@@ -48,14 +48,18 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     return left < limit ? left : limit;
 }
 
-/* Returns until when nothing may be sent, because of an outage or Retry-After; 0 if something
- * may. */
+/* Returns until when nothing may be sent, because of an outage, Retry-After or a full store; 0 if
+ * something may. */
 static uint64_t held_until_ms(struct pipeline *pipeline, uint64_t now_ms)
 {
     uint64_t probe_ms = breaker_wake_ms(&pipeline->controller.breaker, now_ms);
     uint64_t throttled_ms = pipeline->throttle.until_ms;
     if (probe_ms == 0)
         probe_ms = link_held_until_ms(pipeline, now_ms);
+    uint64_t saving_ms =
+        pipeline->controller.failed_ms + pipeline->options.retry_seconds * UINT64_C(1000);
+    if (saving_ms > throttled_ms && pipeline_saves_space(pipeline))
+        throttled_ms = saving_ms;
     if (throttled_ms <= now_ms)
         throttled_ms = 0;
     return probe_ms > throttled_ms ? probe_ms : throttled_ms;

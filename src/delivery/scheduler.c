@@ -192,14 +192,17 @@ static void propose_positions(struct scheduler *scheduler, struct delivery_publi
 static void propose_expired(struct scheduler *scheduler, const struct delivery_publisher *publisher,
                             const uint64_t *positions, uint32_t count, uint64_t now_ms)
 {
+    const struct restrictions *restrictions = scheduler->options.restrictions;
     char words[EXPIRED_WORDS_SIZE];
     struct attempt attempt = pipeline_expired_attempt(publisher->pipeline, words, now_ms);
     struct outcome *outcomes = memory_new(count * sizeof *outcomes);
     const struct command_outcomes body = {
         .publisher_id = pipeline_id(publisher->pipeline), .count = count, .outcomes = outcomes};
     for (uint32_t i = 0; i < count; i++)
-        outcomes[i] =
-            (struct outcome){.position = positions[i], .state = DELIVERY_DEAD, .attempt = attempt};
+        outcomes[i] = (struct outcome){.position = positions[i],
+                                       .state = DELIVERY_DEAD,
+                                       .attempt = attempt,
+                                       .brief = restrictions->full && restrictions->brief};
     command_outcomes_encode(&scheduler->command, now_ms, &body);
     scheduler->port.propose_joined(scheduler->port.context, encoder_slice(&scheduler->command));
     scheduler->turn_bytes += scheduler->command.length;

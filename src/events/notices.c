@@ -535,6 +535,13 @@ static void watch_members(struct notices *notices, const struct backend_status *
             watch_node(notices, &status->members[i], now_ms);
     }
     memcpy(notices->absences, absences, sizeof absences);
+    /* Another occurrence than the day's warning. */
+    if (status->store_full)
+        report(notices, &(struct event){.type = "disk.low",
+                                        .text = "refuses messages: the store is full",
+                                        .at_ms = now_ms,
+                                        .occurrence = now_ms / DAY_MS * DAY_MS,
+                                        .node_id = status->node_id});
 }
 
 /* Returns 0 unless the link is silent, and 1 on its first day. */

@@ -8,6 +8,38 @@ static bool has_room(const struct disk_voter *voter)
            voter->room_bytes >= voter->reserve_bytes;
 }
 
+static bool majority_has(const struct disk_voter *voters, unsigned count, uint64_t left_bytes,
+                         uint64_t applied_index)
+{
+    unsigned having = 0;
+    for (const struct disk_voter *each = voters; each < voters + count; each++)
+        having +=
+            each->answers && each->left_bytes >= left_bytes && each->applied_index >= applied_index;
+    return having > count / 2;
+}
+
+/* Returns UINT64_MAX while no majority answers. */
+static uint64_t left_to_majority(const struct disk_voter *voters, unsigned count)
+{
+    const struct disk_voter *best = NULL;
+    for (const struct disk_voter *each = voters; each < voters + count; each++)
+        if ((best == NULL || each->left_bytes > best->left_bytes) &&
+            majority_has(voters, count, each->left_bytes, 0))
+            best = each;
+    return best != NULL ? best->left_bytes : UINT64_MAX;
+}
+
+static uint64_t applied_by_majority(const struct disk_voter *voters, unsigned count,
+                                    uint64_t left_bytes)
+{
+    uint64_t index = 0;
+    for (const struct disk_voter *each = voters; each < voters + count; each++)
+        if (each->applied_index > index &&
+            majority_has(voters, count, left_bytes, each->applied_index))
+            index = each->applied_index;
+    return index;
+}
+
 struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, uint32_t own_id)
 {
     const struct disk_voter *best = NULL;
@@ -15,10 +47,12 @@ struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, 
     unsigned able = 0; /* Of the others. */
     bool others_are_full = false;
     bool own_is_full = false;
+    uint64_t left = left_to_majority(voters, count);
     for (unsigned i = 0; i < count; i++) {
         const struct disk_voter *voter = &voters[i];
         if (voter->node_id == own_id) {
             own_is_full = voter->full;
+            left = voter->left_bytes < left ? voter->left_bytes : left;
             continue;
         }
         able += voter->answers && !voter->full;
@@ -28,5 +62,7 @@ struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, 
     }
     bool leaves = own_is_full && best != NULL && able >= majority;
     return (struct disk_choice){.too_few = others_are_full && able + 1 < majority,
-                                .next_id = leaves ? best->node_id : 0};
+                                .next_id = leaves ? best->node_id : 0,
+                                .left_bytes = left,
+                                .applied_index = applied_by_majority(voters, count, left)};
 }

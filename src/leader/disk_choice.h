@@ -20,11 +20,15 @@ struct disk_voter {
     bool full;
     uint64_t room_bytes; /* For further messages; 0: full, or not known. */
     uint64_t reserve_bytes;
+    uint64_t left_bytes; /* Until its store can take nothing more. */
+    uint64_t applied_index;
 };
 
 struct disk_choice {
-    bool too_few;     /* Leader and others with room are no majority. */
-    uint32_t next_id; /* Who is to lead; 0: nobody else. */
+    bool too_few;           /* Leader and others with room are no majority. */
+    uint32_t next_id;       /* Who is to lead; 0: nobody else. */
+    uint64_t left_bytes;    /* The leader and a majority have so much, ... */
+    uint64_t applied_index; /* ... and have applied this entry; 0: no majority answers. */
 };
 
 /* All voters, among them the leader, `own_id`. */

@@ -1,15 +1,22 @@
 #include "disk_watch.h"
 
 #include "disk_choice.h"
+#include "maintenance.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
 
+#include <sys/param.h>
+
 enum {
-    CHECK_MS = 1000,
+    CHECK_MS = 250,
     /* A handover makes publishers wait: what passes by itself is not worth it. */
-    LOOKS = 3,
+    LOOKS = 12,
     AGAIN_MS = 30000,
+    /* Delivery's commands get this part of what is left at a time. They take up to five times their
+     * size in the store, and the members' figures may lack a few such parts. */
+    DELIVERY_SHARE = 32,
+    CRAWL_BYTES = 1024 * 1024,
 };
 
 static void on_handed_over(void *context, int code, bool drained)
@@ -45,10 +52,13 @@ static struct disk_voter describe(const struct disk_watch *watch,
     voter.full = report->figures.disk_full;
     voter.room_bytes = report->figures.disk_room_bytes;
     voter.reserve_bytes = report->figures.disk_reserve_bytes;
+    voter.applied_index = report->applied_index;
+    voter.left_bytes = report->figures.left_bytes != 0 ? report->figures.left_bytes : UINT64_MAX;
     return voter;
 }
 
-static struct disk_choice choose(const struct disk_watch *watch, uint64_t own_room_bytes)
+static struct disk_choice choose(const struct disk_watch *watch, uint64_t own_room_bytes,
+                                 uint64_t own_left_bytes)
 {
     struct cluster_member members[PEERS_MAX];
     struct disk_voter voters[PEERS_MAX];
@@ -62,10 +72,38 @@ static struct disk_choice choose(const struct disk_watch *watch, uint64_t own_ro
             voters[count] = (struct disk_voter){.node_id = watch->node_id,
                                                 .answers = true,
                                                 .full = own_room_bytes == 0,
-                                                .room_bytes = own_room_bytes};
+                                                .room_bytes = own_room_bytes,
+                                                .left_bytes = own_left_bytes,
+                                                .applied_index = UINT64_MAX};
         count++;
     }
     return disk_choose(voters, count, watch->node_id);
+}
+
+static void on_gave_way(void *context, const struct error *error)
+{
+    (void)context;
+    (void)error; /* The next look tries again. */
+}
+
+/* A node that applies nothing can still win an election, but could never begin to lead. */
+static void watch_apply(struct disk_watch *watch, const struct cluster_status *cluster)
+{
+    bool lacks = writer_lacks_space(watch->writer);
+    if (lacks && !watch->lacked_space)
+        LOG_ERROR("disk", "cannot apply the log: the disk is full; this node waits for space");
+    if (!lacks && watch->lacked_space)
+        LOG_INFO("disk", "there is space to apply the log again");
+    watch->lacked_space = lacks;
+    if (lacks && cluster->role == CLUSTER_LEADER)
+        (void)cluster_transfer(watch->cluster, 0, on_gave_way, NULL);
+}
+
+static void note_refusal(struct disk_watch *watch, const char *reason)
+{
+    if (reason != NULL && !watch->refuses)
+        LOG_WARN("disk", "messages are refused", FIELD_TEXT("reason", reason));
+    watch->refuses = reason != NULL;
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -73,26 +111,70 @@ static void on_timer(uv_timer_t *timer)
     struct disk_watch *watch = timer->data;
     struct writer_statistics writer = writer_statistics(watch->writer);
     struct cluster_status cluster = cluster_status(watch->cluster);
-    struct disk_choice choice = {0};
+    struct disk_choice choice = {.left_bytes = writer.left_bytes, .applied_index = UINT64_MAX};
     uint64_t room = cluster.no_space ? 0 : watermarks_room(&writer, &watch->watermarks);
     cluster_need_space(watch->cluster, room == 0);
     if (cluster.leading)
-        choice = choose(watch, room);
+        choice = choose(watch, room, writer.left_bytes);
     watch->too_few = choice.too_few;
+    watch->left_bytes = choice.left_bytes;
+    const char *reason = disk_watch_reason(watch, &writer);
+    uint64_t spare =
+        MAX(choice.left_bytes, BOUND_SPACE_DELIVERY_BYTES) - BOUND_SPACE_DELIVERY_BYTES;
+    dispatcher_allow(watch->dispatcher, spare / DELIVERY_SHARE, choice.applied_index);
+    leadership_set_full(dispatcher_leadership(watch->dispatcher), reason != NULL);
+    note_refusal(watch, cluster.leading ? reason : NULL);
+    maintenance_watch_space(watch->maintenance);
     hand_over(watch, choice.next_id);
+    watch_apply(watch, &cluster);
 }
 
-const char *disk_watch_reason(const struct disk_watch *watch)
+const char *disk_watch_reason(const struct disk_watch *watch, const struct writer_statistics *now)
 {
+    const char *own = watermarks_reason(now, &watch->watermarks);
+    if (own != NULL)
+        return own;
+    if (cluster_no_space(watch->cluster))
+        return "no space for the next segment of the log";
     return watch->too_few ? "the disks of so many members are full that the rest is no majority"
                           : NULL;
+}
+
+bool disk_watch_is_exhausted(const struct disk_watch *watch)
+{
+    return watch->left_bytes < BOUND_SPACE_DELIVERY_BYTES + CRAWL_BYTES;
+}
+
+static uint64_t disk_for_store(uint64_t store_bytes, uint64_t free_bytes, uint64_t reserve_bytes)
+{
+    return MAX(store_bytes + free_bytes, reserve_bytes) - reserve_bytes;
+}
+
+uint64_t disk_watch_smallest(const struct disk_watch *watch)
+{
+    const struct writer_statistics own = writer_statistics(watch->writer);
+    uint64_t least =
+        disk_for_store(own.space.file_bytes, own.disk_free_bytes, watch->watermarks.free_bytes_min);
+    struct cluster_member members[PEERS_MAX];
+    unsigned count = cluster_members(watch->cluster, members, PEERS_MAX);
+    for (unsigned i = 0; i < count; i++) {
+        const struct peer_report *report =
+            peers_find(gateway_peers(watch->gateway), members[i].node_id);
+        if (report == NULL || report->figures.disk_total_bytes == 0)
+            continue;
+        const struct peer_figures *its = &report->figures;
+        uint64_t bytes =
+            disk_for_store(its->store_bytes, its->disk_free_bytes, its->disk_reserve_bytes);
+        least = MIN(least, bytes);
+    }
+    return least;
 }
 
 void disk_watch_start(struct disk_watch *watch, uv_loop_t *loop)
 {
     uv_timer_init(loop, &watch->timer);
     watch->timer.data = watch;
-    uv_timer_start(&watch->timer, on_timer, CHECK_MS, CHECK_MS);
+    uv_timer_start(&watch->timer, on_timer, 0, CHECK_MS);
 }
 
 void disk_watch_close(struct disk_watch *watch)

@@ -1,36 +1,51 @@
-/* disk_watch.h - looks at the disks of the members every second.
+/* disk_watch.h - looks at the disks of the members four times a second.
  *
  *     this node's is full         the log is kept for nobody: members that lack it
  *                                 are rebuilt
  *     this node leads             disk_choice.h: another voter leads, or publishing
  *                                 stops since too few have room
+ *     publishing has stopped      delivery stores less (struct restrictions)
+ *     little space is left        delivery slows down, and stops before the end
  *
  * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_DISK_WATCH_H
 #define POSTOFFICE_LEADER_DISK_WATCH_H
 
+#include "dispatcher.h"
 #include "handover.h"
 #include "src/replication/gateway.h"
 #include "src/replication/watermarks.h"
+
+struct maintenance;
 
 struct disk_watch {
     uv_timer_t timer;
     struct cluster *cluster;
     const struct gateway *gateway;
     struct handover *handover;
+    struct dispatcher *dispatcher;
+    struct maintenance *maintenance;
     struct writer *writer;
     struct watermarks watermarks;
     uint32_t node_id;
-    unsigned looks;   /* In a row at which another one was to lead. */
-    uint64_t next_ms; /* Of the next attempt. */
-    bool too_few;     /* This node leads, and too few voters have room. */
+    unsigned looks;      /* In a row at which another one was to lead. */
+    uint64_t next_ms;    /* Of the next attempt. */
+    bool too_few;        /* This node leads, and too few voters have room. */
+    bool refuses;        /* It leads, and refuses messages for lack of space. */
+    bool lacked_space;   /* As writer_lacks_space() said last. */
+    uint64_t left_bytes; /* As in struct disk_choice. */
 };
 
 /* The caller sets the borrowed parts first. */
 void disk_watch_start(struct disk_watch *watch, uv_loop_t *loop);
 void disk_watch_close(struct disk_watch *watch);
 
-/* Returns why this leader accepts no messages although its own disk has room, or NULL. */
-const char *disk_watch_reason(const struct disk_watch *watch);
+/* Returns why this leader has no space for messages, or NULL. */
+const char *disk_watch_reason(const struct disk_watch *watch, const struct writer_statistics *now);
+/* Returns whether so little is left that deliveries have stopped, or almost. */
+bool disk_watch_is_exhausted(const struct disk_watch *watch);
+/* Returns how much the store may take of the smallest disk. A member that is down counts with its
+ * last report. */
+uint64_t disk_watch_smallest(const struct disk_watch *watch);
 
 #endif

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 enum {
@@ -32,6 +33,11 @@ struct dispatcher {
     struct leadership *leadership;
     struct test tests[TESTS_MAX];
     struct secret_choices secrets;
+    int64_t allowed_bytes;   /* Below 0, the last step has overdrawn it. */
+    uint64_t proposed_index; /* Of the last proposal that was applied. */
+    uint32_t proposals;      /* In flight. */
+    uint32_t awaited;        /* Those of them from before the last renewal of the allowance. */
+    uint64_t awaited_index;  /* The last entry with such a one. */
     uv_timer_t timer;
     void (*closed)(void *context);
     void *closed_context;
@@ -39,10 +45,22 @@ struct dispatcher {
 
 /* ---- Proposals ---- */
 
+void dispatcher_allow(struct dispatcher *dispatcher, uint64_t bytes, uint64_t applied_index)
+{
+    if (dispatcher->awaited > 0 || applied_index < dispatcher->awaited_index) {
+        dispatcher->allowed_bytes = MIN(dispatcher->allowed_bytes, (int64_t)bytes);
+        return;
+    }
+    dispatcher->allowed_bytes = MIN(dispatcher->allowed_bytes, 0) + (int64_t)bytes;
+    dispatcher->awaited = dispatcher->proposals;
+    dispatcher->awaited_index = dispatcher->proposed_index;
+}
+
 static bool port_accepts(void *context)
 {
     struct dispatcher *dispatcher = context;
-    return proposer_check(dispatcher->parts.proposer, 0) == 0;
+    return proposer_check(dispatcher->parts.proposer, 0) == 0 &&
+           (dispatcher->allowed_bytes > 0 || leadership_is_draining(dispatcher->leadership));
 }
 
 static bool port_holds_lease(void *context)
@@ -55,7 +73,11 @@ static void on_proposal(void *context, uint64_t token, int code, uint64_t index,
                         const struct command_result *result)
 {
     struct dispatcher *dispatcher = context;
-    (void)index;
+    dispatcher->proposals--;
+    if (code == 0)
+        dispatcher->proposed_index = index;
+    if (dispatcher->awaited > 0 && --dispatcher->awaited == 0)
+        dispatcher->awaited_index = dispatcher->proposed_index;
     /* A rejected proposal means that this node was deposed, which the leadership already knows. */
     if (code == 0)
         leadership_proposal_applied(dispatcher->leadership, token, result, clock_wall_ms());
@@ -66,12 +88,16 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     struct dispatcher *dispatcher = context;
     struct encoder *out = proposer_begin(dispatcher->parts.proposer);
     encoder_bytes(out, command);
+    dispatcher->allowed_bytes -= (int64_t)command.length;
+    dispatcher->proposals++;
     proposer_end(dispatcher->parts.proposer, on_proposal, dispatcher, token);
 }
 
 static void port_propose_joined(void *context, struct slice command)
 {
-    struct proposer *proposer = ((struct dispatcher *)context)->parts.proposer;
+    struct dispatcher *dispatcher = context;
+    struct proposer *proposer = dispatcher->parts.proposer;
+    dispatcher->allowed_bytes -= (int64_t)command.length;
     encoder_bytes(proposer_begin_joined(proposer), command);
     proposer_end(proposer, NULL, NULL, 0);
 }

@@ -29,6 +29,11 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts);
  * elections, applied commands and turns of the loop. */
 struct leadership *dispatcher_leadership(struct dispatcher *dispatcher);
 
+/* Lets delivery propose commands of about this size, because their results take space. The allowance
+ * is renewed only once `applied_index` covers what was proposed before the last renewal. A drain may
+ * always end. */
+void dispatcher_allow(struct dispatcher *dispatcher, uint64_t bytes, uint64_t applied_index);
+
 /* Sends one test message to the publisher's target at once, regardless of its order, rate and
  * state, and stores nothing. done() is called later, unless the dispatcher is closed first. Errors:
  * ERR_NOT_FOUND; ERR_BUSY (too many tests in flight); ERR_UNAVAILABLE (this node does not deliver);

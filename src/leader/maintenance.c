@@ -1,11 +1,15 @@
 #include "maintenance.h"
 
 #include "disk_watch.h"
+#include "early_retention.h"
 #include "retention.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
+#include "storage/model/feature_level.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     PURGE_PAUSE_MS = 20,
@@ -20,7 +24,7 @@ enum {
     WAKINGS_MAX = 1024, /* Any further topics wait for the sweep, or for the end of their rest. */
 };
 
-enum { PURGE, REPLAY, RETENTION, JOBS };
+enum { PURGE, REPLAY, RETENTION, EARLY, KEYS, JOBS };
 
 struct waking {
     uint32_t topic_id;
@@ -35,8 +39,12 @@ struct maintenance {
     struct retention retention;
     struct waking wakings[WAKINGS_MAX];
     uint32_t waking_count;
+    struct early_retention early; /* Scans use it, too. */
+    uint64_t cutoff_ms;           /* The latest one of the default retention in the log. */
+    uint64_t keys_ms;             /* When to look for expired keys again. */
     uint64_t full_until_ms;
     uint64_t refused_ms;
+    bool leads;
     unsigned open;
     void (*closed)(void *context);
     void *closed_context;
@@ -48,8 +56,7 @@ static void prepare_retention(void *context, struct maintenance_step *step)
     const struct maintenance_parts *parts = &maintenance->parts;
     struct retention *retention = &maintenance->retention;
     struct writer_statistics store = writer_statistics(parts->writer);
-    if (watermarks_reason(&store, &parts->watermarks) != NULL ||
-        disk_watch_reason(parts->disk_watch) != NULL)
+    if (watermarks_reason(&store, &parts->watermarks) != NULL || parts->disk_watch->too_few)
         maintenance->full_until_ms = step->monotonic_ms + FULL_MS;
     retention->disk_full = step->monotonic_ms < maintenance->full_until_ms;
     retention->clock_wrong = !leadership_trusts_clock(parts->leadership, step->now_ms);
@@ -64,10 +71,52 @@ static void prepare_retention(void *context, struct maintenance_step *step)
     step->retention = retention;
 }
 
+static void prepare_replay(void *context, struct maintenance_step *step)
+{
+    const struct maintenance_parts *parts = &((struct maintenance *)context)->parts;
+    struct writer_statistics store = writer_statistics(parts->writer);
+    step->full = disk_watch_reason(parts->disk_watch, &store) != NULL;
+    step->left_bytes = MIN(store.left_bytes, parts->disk_watch->left_bytes);
+}
+
+static uint64_t capacity_bytes(const struct maintenance_parts *parts,
+                               const struct writer_statistics *store)
+{
+    return watermarks_capacity(store, &parts->watermarks, disk_watch_smallest(parts->disk_watch));
+}
+
+static bool is_near_limit(const struct maintenance_parts *parts)
+{
+    struct writer_statistics store = writer_statistics(parts->writer);
+    return watermarks_used(&store) + store.unmeasured_bytes >
+           capacity_bytes(parts, &store) / 100 * EARLY_BEGIN_PERCENT;
+}
+
+static void prepare_early(void *context, struct maintenance_step *step)
+{
+    struct maintenance *maintenance = context;
+    const struct maintenance_parts *parts = &maintenance->parts;
+    struct writer_statistics store = writer_statistics(parts->writer);
+    bool may_remove = parts->watermarks.retention_min_seconds != 0 &&
+                      leadership_trusts_clock(parts->leadership, step->now_ms);
+    step->early = &maintenance->early;
+    step->early->capacity_bytes = may_remove ? capacity_bytes(parts, &store) : UINT64_MAX;
+}
+
+static void prepare_keys(void *context, struct maintenance_step *step)
+{
+    const struct maintenance_parts *parts = &((struct maintenance *)context)->parts;
+    if (catalog_identity(parts->catalog)->level >= FEATURE_LEVEL_KEYS_EXPIRE &&
+        leadership_trusts_clock(parts->leadership, step->now_ms))
+        step->keys_window_ms = parts->keys_window_ms;
+}
+
 static const struct maintenance_job_kind kinds[JOBS] = {
     [PURGE] = {"purge", maintenance_find_purge, PURGE_PAUSE_MS, NULL},
-    [REPLAY] = {"replay", maintenance_find_replay, REPLAY_PAUSE_MS, NULL},
+    [REPLAY] = {"replay", maintenance_find_replay, REPLAY_PAUSE_MS, prepare_replay},
     [RETENTION] = {"retention", retention_find, RETENTION_PAUSE_MS, prepare_retention},
+    [EARLY] = {"early retention", early_retention_find, REPLAY_PAUSE_MS, prepare_early},
+    [KEYS] = {"keys", maintenance_find_keys, RETENTION_PAUSE_MS, prepare_keys},
 };
 
 struct maintenance *maintenance_new(const struct maintenance_parts *parts)
@@ -78,20 +127,58 @@ struct maintenance *maintenance_new(const struct maintenance_parts *parts)
     maintenance->parts = *parts;
     maintenance->retention =
         (struct retention){.seconds = parts->retention_seconds, .sweep_ms = SWEEP_MS};
+    maintenance->early = (struct early_retention){
+        .store = parts->store, .min_seconds = parts->watermarks.retention_min_seconds};
     maintenance->open = JOBS;
     return maintenance;
 }
 
 void maintenance_lead(struct maintenance *maintenance)
 {
-    for (unsigned i = 0; i < JOBS; i++)
+    maintenance->leads = true;
+    for (unsigned i = 0; i <= RETENTION; i++)
         maintenance_job_wake(maintenance->jobs[i]);
 }
 
 void maintenance_stop(struct maintenance *maintenance)
 {
+    maintenance->leads = false;
     for (unsigned i = 0; i < JOBS; i++)
         maintenance_job_stop(maintenance->jobs[i]);
+}
+
+/* ---- A store that nears its limit ---- */
+
+void maintenance_watch_space(struct maintenance *maintenance)
+{
+    const struct maintenance_parts *parts = &maintenance->parts;
+    if (!maintenance->leads || !is_near_limit(parts))
+        return;
+    if (parts->watermarks.retention_min_seconds != 0)
+        maintenance_job_wake_idle(maintenance->jobs[EARLY]);
+    if (uv_now(parts->loop) < maintenance->keys_ms)
+        return;
+    maintenance->keys_ms = uv_now(parts->loop) + SWEEP_MS;
+    maintenance_job_wake_idle(maintenance->jobs[KEYS]);
+}
+
+void maintenance_follow(struct maintenance *maintenance, const struct applied *applied)
+{
+    if (applied->type != COMMAND_EXPIRE || applied->result->code != 0)
+        return;
+    const struct topic *topic = catalog_topic(maintenance->parts.catalog, applied->expire.topic_id);
+    if (topic != NULL && topic->options.retention_seconds == 0)
+        maintenance->cutoff_ms = MAX(maintenance->cutoff_ms, applied->expire.cutoff_ms);
+}
+
+uint64_t maintenance_retention_seconds(const struct maintenance *maintenance)
+{
+    const struct maintenance_parts *parts = &maintenance->parts;
+    uint64_t least = parts->watermarks.retention_min_seconds;
+    uint64_t age = (MAX(clock_wall_ms(), maintenance->cutoff_ms) - maintenance->cutoff_ms) / 1000;
+    return least == 0 || maintenance->cutoff_ms == 0
+               ? parts->retention_seconds
+               : MIN(MAX(age, least), parts->retention_seconds);
 }
 
 /* ---- Applied commands ---- */

@@ -17,6 +17,13 @@ void maintenance_stop(struct maintenance *maintenance);
 /* Wakes the job that an applied command concerns. Call it while leading. */
 void maintenance_applied(struct maintenance *maintenance, const struct applied *applied);
 
+/* Notes how early leaders have removed messages. Call it on every member. */
+void maintenance_follow(struct maintenance *maintenance, const struct applied *applied);
+/* Returns the default retention that is in effect. */
+uint64_t maintenance_retention_seconds(const struct maintenance *maintenance);
+/* Wakes the jobs that free space, if the store nears its limit. Call it several times a second. */
+void maintenance_watch_space(struct maintenance *maintenance);
+
 /* Frees everything, then calls closed(). All reads must have returned. */
 void maintenance_close(struct maintenance *maintenance, void (*closed)(void *context),
                        void *context);

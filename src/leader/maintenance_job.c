@@ -147,6 +147,12 @@ void maintenance_job_wake(struct maintenance_job *job)
     scan_after(job, 0);
 }
 
+void maintenance_job_wake_idle(struct maintenance_job *job)
+{
+    if (!job->working && !uv_is_active((uv_handle_t *)&job->timer))
+        maintenance_job_wake(job);
+}
+
 /* A scan or proposal in flight ends the work when it returns. */
 void maintenance_job_stop(struct maintenance_job *job)
 {

@@ -36,6 +36,8 @@ struct maintenance_parts {
     struct reads *reads;
     const struct leadership *leadership; /* Knows whether to trust the clock. */
     uint64_t retention_seconds;          /* For topics without their own. */
+    uint32_t keys_window_ms;             /* --idempotency-window */
+    struct store *store;
     /* These say whether messages are refused for lack of space. */
     struct writer *writer;
     struct watermarks watermarks;
@@ -49,6 +51,8 @@ struct maintenance_job *maintenance_job_new(const struct maintenance_job_kind *k
 
 /* Starts a round: this node leads, and there may be something to do. */
 void maintenance_job_wake(struct maintenance_job *job);
+/* Does that unless the job works, or rests for a time. */
+void maintenance_job_wake_idle(struct maintenance_job *job);
 /* Stops: this node was deposed. */
 void maintenance_job_stop(struct maintenance_job *job);
 

@@ -5,11 +5,20 @@
 #include "storage/model/filter.h"
 #include "storage/query/query_replay.h"
 
+#include <sys/param.h>
+
 enum {
     PURGE_ROWS = 1000,
     REPLAY_MESSAGES = 512, /* Of one command. */
     /* Each step waits for two syncs, and a full disk waits for the discard. */
     DISCARD_MESSAGES = 8 * REPLAY_MESSAGES,
+    /* On a full store, a step takes one message for so many bytes that are left. A message needs a
+     * hundredth of that, and up to a hundred steps pass until the members' figures show it. */
+    SPACE_PER_MESSAGE = 16 * 1024,
+    QUEUED_MAX = 2 * REPLAY_MESSAGES,
+    WAITING_REST_MS = 250,
+    /* While requests with keys come, they remove the expired ones. */
+    KEYS_OVERDUE_MS = 10 * 1000,
 };
 
 /* ---- Records of deleted topics and publishers ---- */
@@ -74,26 +83,111 @@ static int encode_revert(struct maintenance_step *step, struct view *view,
     return rc;
 }
 
-/* Replays take turns. Each gives its turn to the oldest one of its publisher, so that it finds what
- * an earlier replay, discard or cancel leaves. */
+/* Returns whether the replay only adds to the store. Dead letters can be removed once they are
+ * delivered, and a restored centre must get its messages before retention does. */
+static bool repeats_settled(const struct replay *replay)
+{
+    return !replay->reverting && !replay_is_for_centre(replay) &&
+           (replay_wants(replay, DELIVERY_DELIVERED) || replay_wants(replay, DELIVERY_FILTERED) ||
+            replay_wants(replay, DELIVERY_DISCARDED));
+}
+
+/* Finds the next replay above an id that has steps left and need not wait for space; NULL: there is
+ * none. Publisher 0 stands for any. */
+static int next_replay(struct maintenance_step *step, struct view *view, uint32_t publisher_id,
+                       uint32_t after_id, struct arena *arena, struct replay **ret_replay,
+                       struct error *error)
+{
+    struct replay *replay;
+    uint32_t count = 0;
+    int rc;
+    *ret_replay = NULL;
+    while ((rc = query_replays(view, true, after_id, 1, arena, &replay, &count, error)) == 0 &&
+           count > 0) {
+        step->rest_ms = WAITING_REST_MS;
+        after_id = replay->id;
+        if ((publisher_id == 0 || replay->publisher_id == publisher_id) &&
+            !(step->full && repeats_settled(replay))) {
+            *ret_replay = replay;
+            break;
+        }
+    }
+    return rc;
+}
+
+/* Finds how many messages the replay's next step may take. On a full store, one that sends waits for
+ * the results of its last steps, unless another replay waits behind it. */
+static int step_size(struct maintenance_step *step, struct view *view, const struct replay *replay,
+                     struct arena *arena, uint32_t *ret_count, struct error *error)
+{
+    bool discards = replay->request.action == REPLAY_DISCARD;
+    uint64_t kept = discards ? BOUND_SPACE_DISCARD_BYTES : BOUND_SPACE_DELIVERY_BYTES;
+    uint64_t fitting = (MAX(step->left_bytes, kept) - kept) / SPACE_PER_MESSAGE;
+    struct replay *behind;
+    *ret_count = discards ? DISCARD_MESSAGES : REPLAY_MESSAGES;
+    if (!step->full || replay->reverting)
+        return 0;
+    *ret_count = (uint32_t)MIN(*ret_count, fitting);
+    if (discards || replay->matched - replay->done < QUEUED_MAX)
+        return 0;
+    int rc = next_replay(step, view, replay->publisher_id, replay->id, arena, &behind, error);
+    if (behind == NULL)
+        *ret_count = 0;
+    return rc;
+}
+
+/* Gives the turn to the next replay that can take a step; *ret_count stays 0 if there is none. Each
+ * gives its turn to the oldest one of its publisher, so that it finds what an earlier replay, discard
+ * or cancel leaves. */
+static int pass_turn(struct maintenance_step *step, struct view *view, struct arena *arena,
+                     struct replay **ret_replay, uint32_t *ret_count, struct error *error)
+{
+    int rc = 0;
+    while (rc == 0 && *ret_count == 0) {
+        rc = next_replay(step, view, 0, step->replay_id, arena, ret_replay, error);
+        if (*ret_replay == NULL)
+            break;
+        step->replay_id = (*ret_replay)->id;
+        rc = next_replay(step, view, (*ret_replay)->publisher_id, 0, arena, ret_replay, error);
+        if (*ret_replay != NULL)
+            rc = step_size(step, view, *ret_replay, arena, ret_count, error);
+    }
+    return rc;
+}
+
 int maintenance_find_replay(struct maintenance_step *step, struct view *view, struct arena *arena,
                             struct error *error)
 {
     struct replay *replay;
     struct feed_item *items;
+    uint32_t most = 0;
     uint32_t count;
     uint64_t upto;
-    int rc = query_replays(view, true, step->replay_id, 1, arena, &replay, &count, error);
-    if (rc == 0 && count == 0 && step->replay_id != 0)
-        rc = query_replays(view, true, 0, 1, arena, &replay, &count, error);
-    if (rc != 0 || count == 0)
+    int rc = pass_turn(step, view, arena, &replay, &most, error);
+    if (rc == 0 && most == 0 && step->replay_id != 0) {
+        step->replay_id = 0;
+        rc = pass_turn(step, view, arena, &replay, &most, error);
+    }
+    if (rc != 0 || most == 0)
         return rc;
-    step->replay_id = replay->id;
-    rc = query_first_replay(view, replay->publisher_id, arena, &replay, error);
-    if (rc != 0 || replay->reverting)
-        return rc != 0 ? rc : encode_revert(step, view, replay, arena, error);
-    uint32_t most = replay->request.action == REPLAY_DISCARD ? DISCARD_MESSAGES : REPLAY_MESSAGES;
+    if (replay->reverting)
+        return encode_revert(step, view, replay, arena, error);
     rc = query_replay_feed(view, replay, replay->cursor, most, BOUND_FEED_BYTES, arena, &items,
                            &count, &upto, error);
     return rc == 0 ? encode_replay(step, replay, items, count, upto, arena, error) : rc;
+}
+
+/* ---- Idempotency keys ---- */
+
+int maintenance_find_keys(struct maintenance_step *step, struct view *view, struct arena *arena,
+                          struct error *error)
+{
+    uint64_t arrived_ms;
+    (void)arena;
+    if (step->keys_window_ms == 0)
+        return 0;
+    int rc = query_oldest_key(view, &arrived_ms, error);
+    if (rc == 0 && arrived_ms + step->keys_window_ms + KEYS_OVERDUE_MS < step->now_ms)
+        command_id_encode(&step->commands, COMMAND_KEYS_EXPIRE, step->now_ms, step->keys_window_ms);
+    return rc == ERR_END ? 0 : rc;
 }

@@ -1,8 +1,8 @@
 /* maintenance_steps.h - background maintenance on the leader: each function reads the store and
  * returns the next bounded step as commands to propose.
  *
- * purge: removes records of deleted topics and publishers; replay: continues a running replay.
- * The third job is in retention.h.
+ * purge: removes records of deleted topics and publishers; replay: continues a running replay; keys:
+ * removes expired idempotency keys. The other jobs are in retention.h and early_retention.h.
  * No writes, no waiting. Thread: any that has a view. */
 #ifndef POSTOFFICE_LEADER_MAINTENANCE_STEPS_H
 #define POSTOFFICE_LEADER_MAINTENANCE_STEPS_H
@@ -12,13 +12,18 @@
 #include "storage/query/query.h"
 
 struct retention;
+struct early_retention;
 
 struct maintenance_step {
     uint64_t now_ms; /* Wall clock. */
     uint64_t monotonic_ms;
+    bool full;               /* Messages are refused for lack of space, ... */
+    uint64_t left_bytes;     /* ... and the store can take so much more. */
+    uint32_t keys_window_ms; /* 0: no key may be removed now. */
     /* The progress of the jobs, which the call advances. */
     uint32_t replay_id;
     struct retention *retention;
+    struct early_retention *early;
     /* The result: */
     struct encoder commands; /* To propose; empty: none. */
     bool more;               /* There is more to scan, also without commands. */
@@ -30,5 +35,7 @@ int maintenance_find_purge(struct maintenance_step *step, struct view *view, str
                            struct error *error);
 int maintenance_find_replay(struct maintenance_step *step, struct view *view, struct arena *arena,
                             struct error *error);
+int maintenance_find_keys(struct maintenance_step *step, struct view *view, struct arena *arena,
+                          struct error *error);
 
 #endif

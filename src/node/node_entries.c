@@ -47,8 +47,9 @@ static bool on_committed(void *context, const struct cluster_entry *entry)
     struct node *node = context;
     if (node->unapplied != 0 && entry->index >= node->unapplied)
         return false;
-    if (node->entries->applying_bytes > 0 &&
-        node->entries->applying_bytes + entry->bytes.length > BOUND_APPLY_BYTES) {
+    if ((node->entries->applying_bytes > 0 &&
+         node->entries->applying_bytes + entry->bytes.length > BOUND_APPLY_BYTES) ||
+        (entry->bytes.length > 0 && !writer_admits(node->writer, entry->bytes.length))) {
         node->entries->blocked = true;
         return false;
     }
@@ -92,6 +93,7 @@ static void notify_applied(struct node *node, struct applying *applying)
         catalog_apply(node->catalog, &applied);
         token_book_apply(node->tokens, &applied);
         leadership_apply(node->leadership, &applied, now_ms);
+        maintenance_follow(node->maintenance, &applied);
         if (node->leading) {
             maintenance_applied(node->maintenance, &applied);
             recovery_applied(node->recovery, &applied);

@@ -286,6 +286,8 @@ static void watch_disks(struct node *node, const struct watermarks *watermarks)
     node->disk_watch = (struct disk_watch){.cluster = node->cluster,
                                            .gateway = node->gateway,
                                            .handover = node->handover,
+                                           .dispatcher = node->dispatcher,
+                                           .maintenance = node->maintenance,
                                            .writer = node->writer,
                                            .watermarks = *watermarks,
                                            .node_id = node->settings->node_id};
@@ -376,6 +378,8 @@ static void make_delivery(struct node *node, struct watermarks watermarks)
         .reads = node->reads,
         .leadership = node->leadership,
         .retention_seconds = settings->retention_seconds,
+        .keys_window_ms = settings->idempotency_window_seconds * 1000,
+        .store = node->store,
         .writer = node->writer,
         .watermarks = watermarks,
         .disk_watch = &node->disk_watch,
@@ -440,12 +444,17 @@ static void make_background_parts(struct node *node, struct watermarks watermark
 void node_make_service(struct node *node)
 {
     const struct settings *settings = node->settings;
-    const struct watermarks watermarks = {.store_bytes_max = settings->max_store_bytes,
-                                          .free_bytes_min = settings->min_free_bytes};
+    const struct watermarks watermarks = {
+        .store_bytes_max = settings->max_store_bytes,
+        .free_bytes_min = settings->min_free_bytes,
+        .retention_min_seconds = settings->retention_min_seconds < settings->retention_seconds
+                                     ? settings->retention_min_seconds
+                                     : 0};
     make_delivery(node, watermarks);
     make_background_parts(node, watermarks);
     node->handover =
         handover_new(&node->loop, node->leadership, node->cluster, settings->drain_seconds * 1000);
+    watch_disks(node, &watermarks);
     write_url(settings, node->url, sizeof node->url);
     struct service_parts parts = {
         .loop = &node->loop,
@@ -478,6 +487,7 @@ void node_make_service(struct node *node)
         .node_id = settings->node_id,
         .watermarks = watermarks,
         .disk_watch = &node->disk_watch,
+        .maintenance = node->maintenance,
         .level_raise = &node->level_raise,
         .topic_bytes_max = settings->topic_max_bytes,
         .keys_limit_grows = !settings_is_given("max-idempotency-keys"),
@@ -493,7 +503,6 @@ void node_make_service(struct node *node)
                                                 .url = node->url};
     self_target_guard_start(&node->self_target_guard, &own);
     watch_clock(node);
-    watch_disks(node, &watermarks);
 }
 
 void node_free_parts(struct node *node)

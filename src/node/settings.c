@@ -178,6 +178,10 @@ static const struct setting table[] = {
      "how long delivered, discarded and filtered messages are kept, unless their topic says "
      "otherwise. Retention never removes a backlog or dead letters",
      "CLEAN_MESSAGES_THRESHOLD"},
+    {"retention-min", "SECONDS", NULL, KIND_U64, AT(retention_min_seconds), 1, 36500 * 86400ull,
+     "when the store nears its limit, remove the oldest settled messages early, but none younger "
+     "than this (default: none is removed early). The leader's value counts",
+     NULL},
     {"topic-max-bytes", "BYTES", "0", KIND_U64, AT(topic_max_bytes), 0, 1024 * 1024 * GIB,
      "the quota (max_backlog_bytes) of topics that are created without one; 0: no limit", NULL},
     {"max-idempotency-keys", "N", "10000000", KIND_U64, AT(max_idempotency_keys), 1, UINT32_MAX,
@@ -510,6 +514,7 @@ static uint8_t since_of(const char *name)
         {"pubsub-", 2},        {"target-proxy", 2},
         {"no-http2", 3},       {"rejoin", 3},
         {"customer-allow", 5}, {"idempotency-window", 6},
+        {"retention-min", 7},
     };
     for (size_t i = 0; i < sizeof newer / sizeof *newer; i++)
         if (strncmp(name, newer[i].prefix, strlen(newer[i].prefix)) == 0)

@@ -53,13 +53,16 @@ static void figures_serialize(struct serializer *s, struct peer_report *report)
         serialize_u64(s, &report->figures.api_certificate_expires_s);
         serialize_u64(s, &report->figures.cluster_certificate_expires_s);
     }
-    if (serialize_has_more(s, report->blocked_count > 0 || report->damaged)) {
+    bool has_left = report->figures.left_bytes != 0;
+    if (serialize_has_more(s, report->blocked_count > 0 || report->damaged || has_left)) {
         serialize_count(s, &report->blocked_count, PEERS_MAX);
         for (uint32_t i = 0; i < report->blocked_count; i++)
             serialize_u32(s, &report->blocked[i]);
     }
-    if (serialize_has_more(s, report->damaged))
+    if (serialize_has_more(s, report->damaged || has_left))
         serialize_bool(s, &report->damaged);
+    if (serialize_has_more(s, has_left))
+        serialize_u64(s, &report->figures.left_bytes);
 }
 
 /* Accepts only printable ASCII without quotes, because the text is shown to users and put into JSON

@@ -229,7 +229,7 @@ void proposer_end(struct proposer *proposer, proposal_done done, void *context, 
     assert(batch->bytes.length > proposer->begun);
     struct command command = last_command(proposer);
     limit_time(proposer, command.time_ms);
-    if ((command.flags & COMMAND_KEYED) != 0 && proposer->tells_keys_max)
+    if ((command.flags & COMMAND_KEYED) != 0 && proposer->tells_keys_max && command.keys_max == 0)
         command_set_keys_max(&batch->bytes, proposer->begun, proposer->keys_max);
     batch->shares += command_shares(&command);
     /* This may move the bytes that `command` borrows. */

@@ -3,13 +3,11 @@
 #include "base/bounds.h"
 
 #include <sys/mman.h>
+#include <sys/param.h>
 
 enum {
-    /* The disk needs this even when the store's file has free pages: a large body that fits into
-     * none of the gaps makes the file grow. */
+    /* The disk needs this while a reader keeps the store from using its free pages. */
     FREE_BYTES_LEAST = BOUND_DISK_ROOM_BYTES / 2,
-    /* A delivery's result and its index by time, with their share of partly filled pages. */
-    DELIVERY_BYTES = 96,
     MAP_TIMES = 8,
 };
 
@@ -61,12 +59,12 @@ int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes, struc
 bool watermarks_has_space(const struct store_space *space, uint64_t disk_free_bytes,
                           uint64_t wanted)
 {
-    return disk_free_bytes >= FREE_BYTES_LEAST && disk_free_bytes + space->reusable_bytes >= wanted;
+    return disk_free_bytes + space->reusable_bytes >= wanted;
 }
 
 uint64_t watermarks_room(const struct writer_statistics *now, const struct watermarks *limits)
 {
-    uint64_t wanted = limits->free_bytes_min + now->backlog * DELIVERY_BYTES;
+    uint64_t wanted = limits->free_bytes_min + now->backlog * BOUND_DELIVERY_BYTES;
     return watermarks_has_space(&now->space, now->disk_free_bytes, wanted)
                ? now->disk_free_bytes + now->space.reusable_bytes - wanted + 1
                : 0;
@@ -82,17 +80,32 @@ uint64_t watermarks_used(const struct writer_statistics *now)
 uint64_t watermarks_store_room(const struct writer_statistics *now, const struct watermarks *limits)
 {
     uint64_t used = watermarks_used(now);
-    uint64_t mapped = used + now->backlog * DELIVERY_BYTES;
+    uint64_t mapped = used + now->backlog * BOUND_DELIVERY_BYTES;
     uint64_t limit = limits->store_bytes_max / 10 * 9, map = now->space.map_bytes / 10 * 9;
     if (used > limit || mapped > map)
         return 0;
     return (limit - used < map - mapped ? limit - used : map - mapped) + 1;
 }
 
+uint64_t watermarks_capacity(const struct writer_statistics *now, const struct watermarks *limits,
+                             uint64_t disk_bytes)
+{
+    uint64_t owed = now->backlog * BOUND_DELIVERY_BYTES;
+    return MIN(MAX(disk_bytes, owed) - owed, limits->store_bytes_max / 10 * 9);
+}
+
+bool watermarks_is_low(const struct writer_statistics *now, const struct watermarks *limits,
+                       uint64_t room, uint64_t reserve)
+{
+    uint64_t used = watermarks_used(now);
+    return limits->retention_min_seconds != 0 ? room < MAX(used, reserve) / 9
+                                              : room < MAX(used / 3, reserve);
+}
+
 const char *watermarks_reason(const struct writer_statistics *now, const struct watermarks *limits)
 {
     const struct store_space *space = &now->space;
-    uint64_t owed = now->backlog * DELIVERY_BYTES;
+    uint64_t owed = now->backlog * BOUND_DELIVERY_BYTES;
     if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min))
         return "the disk has less free space than --min-free-bytes";
     if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min + owed))

@@ -10,8 +10,9 @@
 #include "storage/apply/writer.h"
 
 struct watermarks {
-    uint64_t store_bytes_max; /* --max-store-bytes */
-    uint64_t free_bytes_min;  /* --min-free-bytes */
+    uint64_t store_bytes_max;       /* --max-store-bytes */
+    uint64_t free_bytes_min;        /* --min-free-bytes */
+    uint64_t retention_min_seconds; /* --retention-min; 0: not set. */
 };
 
 /* Returns the size of the store's memory map, far above what publishing may fill. It costs only
@@ -44,10 +45,13 @@ const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t 
 uint64_t watermarks_used(const struct writer_statistics *now);
 uint64_t watermarks_store_room(const struct writer_statistics *now,
                                const struct watermarks *limits);
-/* Returns whether the store has used three quarters of its room. The alerts have the same mark. */
-static inline bool watermarks_is_low(const struct writer_statistics *now, uint64_t room)
-{
-    return room < watermarks_used(now) / 3;
-}
+/* Returns the use at which publishing stops, if the store may take `disk_bytes` of a disk. */
+uint64_t watermarks_capacity(const struct writer_statistics *now, const struct watermarks *limits,
+                             uint64_t disk_bytes);
+/* Returns whether the store has used three quarters of its room, or has less of it than a disk's
+ * `reserve`. With --retention-min, which keeps it below 85 %, the mark is at nine tenths. The alerts
+ * have the same marks. */
+bool watermarks_is_low(const struct writer_statistics *now, const struct watermarks *limits,
+                       uint64_t room, uint64_t reserve);
 
 #endif

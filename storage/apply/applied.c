@@ -63,6 +63,8 @@ static int decode(struct slice body, struct arena *arena, struct applied *applie
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
         return command_decision_step_decode(body, &applied->decision_step);
+    case COMMAND_EXPIRE:
+        return command_expire_decode(body, &applied->expire);
     case COMMAND_ERASE:
         return command_records_decode(body, arena, &applied->erase);
     case COMMAND_TOKEN_CREATE:

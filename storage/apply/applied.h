@@ -41,6 +41,7 @@ struct applied {
         struct link_key link_forget;
         struct command_replay_start replay_start;
         struct command_records erase;
+        struct command_expire expire;
         struct {
             uint32_t count;
             const struct message *all; /* With ids and times. */

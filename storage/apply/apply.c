@@ -79,6 +79,8 @@ static apply_function *find(uint8_t type)
         return apply_level;
     case COMMAND_RECOVERY_FORGET:
         return apply_recovery_forget;
+    case COMMAND_KEYS_EXPIRE:
+        return apply_keys_expire;
     case COMMAND_LINK_FORGET:
         return apply_link_forget;
     case COMMAND_CLOCK:

@@ -54,7 +54,7 @@ apply_function apply_token_create, apply_token_rotate, apply_token_revoke;
 /* apply_link.c */
 apply_function apply_link_forget;
 /* apply_idempotency.c */
-apply_function apply_recovery_forget;
+apply_function apply_keys_expire, apply_recovery_forget;
 
 /* Advances the log's clock to the command's time: apply_clock.c. */
 int clock_advance(struct store *store, const struct command *command, struct error *error);

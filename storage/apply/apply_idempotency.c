@@ -1,7 +1,8 @@
 /* Stores the results of requests with an idempotency key (idempotency.h).
  *
  * An expired key is ignored even if its rows still exist. Each request with a key removes a few of
- * the oldest expired ones, more than the one that it adds, so that no other cleanup is needed. The
+ * the oldest expired ones, more than the one that it adds. COMMAND_KEYS_EXPIRE does that when space
+ * runs out and no such request comes. The
  * log's clock never runs back, so `idem_time` has the keys in the order of their arrival.
  *
  * A row's time is always IDEMPOTENCY_KEPT_MS after its arrival, which keeps that order. A command
@@ -16,7 +17,7 @@
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
-enum { EXPIRED_A_REQUEST = 4 };
+enum { EXPIRED_A_REQUEST = 4, EXPIRED_A_STEP = 4096 };
 
 /* What a request judges the age of keys by. */
 struct aging {
@@ -69,11 +70,13 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key, st
     return rc;
 }
 
-static int forget_expired(struct store *store, struct aging aging, struct error *error)
+/* Counts *left down for each key that it removes. */
+static int forget_oldest(struct store *store, struct aging aging, uint32_t *left,
+                         struct error *error)
 {
     if (!has_expired(store, store->oldest_key_until_ms, aging))
         return 0;
-    for (int i = 0; i < EXPIRED_A_REQUEST; i++) {
+    for (; *left > 0; --*left) {
         struct key time_key;
         struct slice key;
         uint64_t until_ms;
@@ -92,6 +95,25 @@ static int forget_expired(struct store *store, struct aging aging, struct error 
             return rc;
     }
     return 0;
+}
+
+static int forget_expired(struct store *store, struct aging aging, struct error *error)
+{
+    return forget_oldest(store, aging, &(uint32_t){EXPIRED_A_REQUEST}, error);
+}
+
+int apply_keys_expire(struct store *store, const struct command *command,
+                      struct command_result *result, struct error *error)
+{
+    uint32_t window_ms;
+    uint32_t left = EXPIRED_A_STEP;
+    int rc = command_id_decode(command->body, &window_ms);
+    if (rc != 0)
+        return command_error(error, rc, "keys expire");
+    rc = forget_oldest(store, (struct aging){store->global.clock_ms, window_ms}, &left, error);
+    result->count = EXPIRED_A_STEP - left;
+    result->code = result->count == 0 ? ERR_STALE : 0;
+    return rc;
 }
 
 int idempotency_set_clock(struct store *store, struct error *error)

@@ -182,6 +182,7 @@ static bool may_commit_late(uint8_t type)
     case COMMAND_RELEASE:
     case COMMAND_EXPIRE:
     case COMMAND_RECOVERY_FORGET:
+    case COMMAND_KEYS_EXPIRE:
     case COMMAND_GRANT:
     case COMMAND_UNPARK:
     case COMMAND_INTENT:

@@ -11,7 +11,21 @@
 #include <sys/prctl.h>
 #include <sys/statvfs.h>
 
-enum { SPACE_INTERVAL_MS = 250, SYNC_AFTER_MS = 500 };
+enum {
+    SPACE_INTERVAL_MS = 250,
+    SYNC_AFTER_MS = 500,
+    /* What an entry may need in the store, generously: a position of 8 bytes can become a row of
+     * 130, and each change copies some pages. A large entry is mostly payloads. */
+    NEED_PER_BYTE = 16,
+    NEED_PER_BYTE_ALONE = 2,
+    NEED_PER_ENTRY = 32 * 1024,
+};
+
+/* All entries so far that have reached some stage. */
+struct amount {
+    uint64_t entries;
+    uint64_t bytes;
+};
 
 struct writer {
     struct store *store;
@@ -35,7 +49,14 @@ struct writer {
     size_t gathered_bytes;     /* Only the producer uses it. */
     uint64_t committed_ms;     /* End of the last commit. */
     uint64_t measured_ms;      /* Last measurement of free space. */
-    pthread_mutex_t mutex;     /* Guards the members below. */
+    struct amount pushed;      /* Only the producer uses these two. */
+    bool lacks_space;
+    struct amount applied;
+    struct amount in_commit;
+    struct amount committed;
+    atomic_bool space_wanted; /* An entry waits for the next measurement. */
+    pthread_mutex_t mutex;    /* Guards the members below. */
+    struct amount measured;
     bool stopped;
     struct error failure;
     struct writer_statistics statistics;
@@ -46,18 +67,30 @@ struct writer {
 
 static void measure_space(struct writer *writer, uint64_t now_ms)
 {
-    if (writer->measured_ms != 0 && now_ms - writer->measured_ms < SPACE_INTERVAL_MS)
+    bool is_awaited = atomic_load(&writer->space_wanted);
+    if (writer->measured_ms != 0 && now_ms - writer->measured_ms < SPACE_INTERVAL_MS &&
+        !(is_awaited && writer->measured.entries != writer->committed.entries))
         return;
     writer->measured_ms = now_ms;
+    struct writer_statistics *statistics = &writer->statistics;
     struct store_space space = {0};
     struct statvfs disk;
-    if (store_space(writer->store, &space, NULL) != 0 || statvfs(writer->directory, &disk) != 0)
-        return;
+    bool is_known =
+        store_space(writer->store, &space, NULL) == 0 && statvfs(writer->directory, &disk) == 0;
     pthread_mutex_lock(&writer->mutex);
-    writer->statistics.space = space;
-    writer->statistics.disk_free_bytes = (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize;
-    writer->statistics.disk_total_bytes = (uint64_t)disk.f_blocks * (uint64_t)disk.f_frsize;
+    writer->measured = writer->committed;
+    statistics->unmeasured_bytes = writer->applied.bytes - writer->measured.bytes;
+    if (is_known) {
+        statistics->space = space;
+        statistics->disk_free_bytes = (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize;
+        statistics->disk_total_bytes = (uint64_t)disk.f_blocks * (uint64_t)disk.f_frsize;
+        statistics->left_bytes =
+            space.reusable_bytes + MIN(statistics->disk_free_bytes + space.reserved_bytes,
+                                       space.map_bytes - space.file_bytes);
+    }
     pthread_mutex_unlock(&writer->mutex);
+    if (atomic_exchange(&writer->space_wanted, false))
+        writer->wake(writer->context);
 }
 
 static void measure_flows(struct writer *writer)
@@ -145,6 +178,7 @@ static int begin_commit(struct writer *writer)
     writer->uncommitted_ms = 0;
     writer->work_us = 0;
     writer->committing = true;
+    writer->in_commit = writer->applied;
     return 0;
 }
 
@@ -159,6 +193,7 @@ static int end_commit(struct writer *writer)
     writer->statistics.commit_us += clock_us() - writer->commit_began_us;
     pthread_mutex_unlock(&writer->mutex);
     writer->committing = false;
+    writer->committed = writer->in_commit;
     atomic_store(&writer->hidden_ms, writer->uncommitted_ms);
     atomic_store(&writer->refresh_wanted, false);
     writer->committed_ms = clock_ms();
@@ -182,7 +217,7 @@ static uint64_t commit_due_ms(const struct writer *writer)
     uint64_t due = writer->uncommitted_ms + BOUND_COMMIT_MS;
     if (writer->uncommitted_ms == 0 || writer->committing)
         return UINT64_MAX;
-    if (bytes >= BOUND_COMMIT_BYTES_MAX)
+    if (bytes >= BOUND_COMMIT_BYTES_MAX || atomic_load(&writer->space_wanted))
         return 0;
     if (!STAILQ_EMPTY(&writer->waiting) || atomic_load(&writer->refresh_wanted))
         return writer->committed_ms + BOUND_EARLY_COMMIT_MS;
@@ -238,6 +273,8 @@ static int apply_one(struct writer *writer, struct writer_item *item)
         fail(writer, &error);
         return rc;
     }
+    writer->applied.entries++;
+    writer->applied.bytes += item->entry.length;
     if (writer->changed_ms == 0)
         writer->changed_ms = clock_ms();
     if (writer->uncommitted_ms == 0)
@@ -266,6 +303,7 @@ static int apply_all(struct writer *writer)
         if (rc == 0) {
             pthread_mutex_lock(&writer->mutex);
             writer->statistics.applied_index = item->index;
+            writer->statistics.unmeasured_bytes += item->entry.length;
             pthread_mutex_unlock(&writer->mutex);
         }
         if (rc == 0 && queue_push(&writer->done, &item->link))
@@ -344,11 +382,33 @@ struct writer *writer_start(struct store *store, const char *directory, void (*w
     writer->statistics.state_hash = store_state_hash(store);
     writer->statistics.marks = store_marks(store);
     writer->statistics.backlog = store_backlog(store);
+    writer->statistics.left_bytes = UINT64_MAX;
     measure_space(writer, clock_ms());
     int rc = pthread_create(&writer->thread, NULL, writer_main, writer);
     assert(rc == 0);
     (void)rc;
     return writer;
+}
+
+bool writer_admits(struct writer *writer, size_t entry_bytes)
+{
+    pthread_mutex_lock(&writer->mutex);
+    uint64_t entries = writer->pushed.entries - writer->measured.entries;
+    uint64_t bytes = writer->pushed.bytes - writer->measured.bytes + entry_bytes;
+    uint64_t left = writer->statistics.left_bytes;
+    pthread_mutex_unlock(&writer->mutex);
+    uint64_t need =
+        entries * NEED_PER_ENTRY + bytes * (entries == 0 ? NEED_PER_BYTE_ALONE : NEED_PER_BYTE);
+    bool admits = need + BOUND_SPACE_APPLY_BYTES <= left;
+    writer->lacks_space = !admits && entries == 0;
+    if (!admits && !atomic_exchange(&writer->space_wanted, true))
+        writer_hurry(writer);
+    return admits;
+}
+
+bool writer_lacks_space(const struct writer *writer)
+{
+    return writer->lacks_space;
 }
 
 /* The thread clears round_planned before it checks the queue for the last time, so that it misses
@@ -358,6 +418,8 @@ void writer_push(struct writer *writer, struct writer_item *item, bool awaited)
     item->arena = (struct arena){0};
     item->results = NULL;
     item->count = 0;
+    writer->pushed.entries++;
+    writer->pushed.bytes += item->entry.length;
     writer->gathered_bytes += item->entry.length;
     queue_push_quietly(&writer->todo, &item->link);
     if (!awaited && writer->gathered_bytes < BOUND_GATHERED_BYTES &&

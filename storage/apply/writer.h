@@ -48,6 +48,13 @@ struct writer_waiter {
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
+/* Returns whether the disk has the space for one more entry of this size. If not, the store is
+ * committed and measured, and `wake` is called. The producer's thread. */
+bool writer_admits(struct writer *writer, size_t entry_bytes);
+/* Returns whether the last entry was refused although all earlier ones were measured, so that only
+ * more space helps. The producer's thread. */
+bool writer_lacks_space(const struct writer *writer);
+
 /* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the round
  * together with later ones, so that an idle node does not wake a thread for each entry. One
  * producer. */
@@ -77,6 +84,8 @@ struct writer_statistics {
     struct store_space space;
     uint64_t disk_free_bytes;
     uint64_t disk_total_bytes;
+    uint64_t left_bytes;          /* What the store can take before a commit fails. */
+    uint64_t unmeasured_bytes;    /* Of the applied entries that these figures do not cover. */
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     struct state_hash state_hash; /* At the last round. */
     struct state_marks marks;     /* At the last round. */

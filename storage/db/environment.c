@@ -322,6 +322,17 @@ static int count_free_pages(MDB_txn *txn, uint64_t *ret_pages)
     return 0;
 }
 
+static uint64_t allocated_behind(MDB_env *env, uint64_t file_bytes)
+{
+    mdb_filehandle_t fd;
+    struct stat file;
+    if (mdb_env_get_fd(env, &fd) != 0 || fstat(fd, &file) != 0)
+        return 0;
+    uint64_t allocated = (uint64_t)file.st_blocks * S_BLKSIZE;
+    uint64_t behind = allocated > file_bytes ? allocated - file_bytes : 0;
+    return behind < BOUND_COMMIT_RESERVE_BYTES ? behind : BOUND_COMMIT_RESERVE_BYTES;
+}
+
 int environment_space(struct environment *environment, struct store_space *ret_space,
                       struct error *error)
 {
@@ -340,6 +351,7 @@ int environment_space(struct environment *environment, struct store_space *ret_s
     mdb_env_stat(environment->env, &stat);
     ret_space->file_bytes = (info.me_last_pgno + 1) * stat.ms_psize;
     ret_space->reusable_bytes = free_pages * stat.ms_psize;
+    ret_space->reserved_bytes = allocated_behind(environment->env, ret_space->file_bytes);
     ret_space->map_bytes = info.me_mapsize;
     return 0;
 }

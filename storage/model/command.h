@@ -78,7 +78,10 @@ enum command_type {
     COMMAND_LEVEL = 60, /* Raises the feature level: feature_level.h. */
     /* Removes the keys of recovered messages that their host no longer lists. */
     COMMAND_RECOVERY_FORGET = 61,
-    COMMAND_CLOCK = 62,       /* Begins or ends a hold of the clock: clock_leaps.h. */
+    COMMAND_CLOCK = 62, /* Begins or ends a hold of the clock: clock_leaps.h. */
+    /* One bounded step of removing expired idempotency keys. The body is their window in ms, as an
+     * id. ERR_STALE if there are none. FEATURE_LEVEL_KEYS_EXPIRE */
+    COMMAND_KEYS_EXPIRE = 63,
     COMMAND_LINK_FORGET = 70, /* Removes the mark of a link; the body is its key: link_mark.h. */
 };
 

@@ -45,6 +45,7 @@ uint32_t command_shares(const struct command *command)
     case COMMAND_LEVEL:
     case COMMAND_RECOVERY_FORGET:
     case COMMAND_CLOCK:
+    case COMMAND_KEYS_EXPIRE:
     case COMMAND_LINK_FORGET:
         break;
     }

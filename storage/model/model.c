@@ -87,6 +87,12 @@ bool replay_wants(const struct replay *replay, enum delivery_state state)
     return (wanted >> state & 1u) != 0;
 }
 
+/* No token can have the name that a link signs with. */
+bool replay_is_for_centre(const struct replay *replay)
+{
+    return replay->asked_by.length > 0 && !token_name_is_valid(replay->asked_by);
+}
+
 void replay_cut_at_cursor(struct replay *replay, uint64_t next, uint64_t ahead, uint32_t level)
 {
     if (replay->request.action != REPLAY_SEND || replay->upto < next)

@@ -468,6 +468,8 @@ bool replay_wants(const struct replay *replay, enum delivery_state state);
 /* Returns whether it sends messages that its publisher's filter excludes: only if it names the state
  * FILTERED, without `apply_filter`. */
 bool replay_passes_filter(const struct replay *replay);
+/* Returns whether a link has started it for a restored centre. */
+bool replay_is_for_centre(const struct replay *replay);
 /* Returns whether it has messages left to examine. */
 static inline bool replay_is_selecting(const struct replay *replay)
 {

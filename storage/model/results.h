@@ -275,6 +275,7 @@ struct backup_options {
 struct store_space {
     uint64_t file_bytes;     /* The size of LMDB's data file. */
     uint64_t reusable_bytes; /* Freed pages in it. */
+    uint64_t reserved_bytes; /* Allocated behind its end. */
     uint64_t map_bytes;
 };
 

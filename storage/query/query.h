@@ -269,12 +269,17 @@ struct expirable {
     uint32_t count;
     uint32_t skipped; /* Deliveries of the messages that were examined and stay. */
     uint64_t bytes;
-    uint64_t next; /* Where to continue; 0: no later one can have expired. */
-    bool drops;    /* It takes needed messages, so that EXPIRE_DROPPING continues it. */
-    uint64_t work; /* About the rows that apply looks up for it. */
+    uint64_t next;     /* Where to continue; 0: no later one can have expired. */
+    bool drops;        /* It takes needed messages, so that EXPIRE_DROPPING continues it. */
+    uint64_t work;     /* About the rows that apply looks up for it. */
+    uint64_t young_ms; /* As in struct expiry. */
 };
 int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
                     struct error *error);
+int query_topic_has_link(struct view *view, const struct topic *topic, bool *ret_has,
+                         struct error *error);
+/* Finds when the oldest idempotency key that can expire has arrived. Errors: ERR_END. */
+int query_oldest_key(struct view *view, uint64_t *ret_arrived_ms, struct error *error);
 /* The dead letters that are older than their publisher's dead_letter_seconds, among up to
  * DECISION_ROWS_MAX of a topic. */
 struct old_letters {

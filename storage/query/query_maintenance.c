@@ -132,6 +132,28 @@ int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max, ui
     return rc == ERR_END ? 0 : rc;
 }
 
+/* ---- Idempotency keys ---- */
+
+int query_oldest_key(struct view *view, uint64_t *ret_arrived_ms, struct error *error)
+{
+    struct cursor cursor = {0};
+    struct clock_leaps leaps;
+    struct slice key;
+    uint64_t until_ms = 0;
+    int rc = record_get_leaps(&view->transaction, &leaps, error);
+    if (rc == 0)
+        rc = cursor_open_lenient(&view->transaction, DATABASE_IDEMPOTENCY_TIME, slice_of(NULL, 0),
+                                 &cursor, error);
+    /* Those that never expire come last. */
+    if (rc == 0 &&
+        (key_read_idempotency_time(cursor.key, &until_ms, &key) != 0 || until_ms == UINT64_MAX))
+        rc = ERR_END;
+    cursor_close(&cursor);
+    if (rc == 0)
+        *ret_arrived_ms = clock_leaps_correct(&leaps, until_ms - IDEMPOTENCY_KEPT_MS);
+    return rc;
+}
+
 /* ---- Recovery ---- */
 
 int query_recovered(struct view *view, const uint8_t origin[8], struct arena *arena,

@@ -90,12 +90,11 @@ static bool is_cancelled_backlog(const struct message *message, const struct del
 }
 
 /* A link's replay for a restored centre also names what a user's replay has queued, so that a cancel
- * of that one leaves no gap. No token can have the name that a link signs with. */
+ * of that one leaves no gap. */
 static void see_former_state(struct feed *feed, uint64_t position, struct delivery *delivery)
 {
-    struct slice author = feed->replay->asked_by;
     struct delivery_row row;
-    if (delivery->replay_id != 0 && author.length > 0 && !token_name_is_valid(author) &&
+    if (delivery->replay_id != 0 && replay_is_for_centre(feed->replay) &&
         delivery_row_get(&feed->view->transaction, feed->publisher.id, position, &row, NULL) == 0 &&
         row.revertible) {
         delivery->state = row.former.state;

@@ -98,6 +98,7 @@ static int find_expired(struct view *view, struct expiry *expiry, struct expirab
     expirable->work = expirable->skipped + (uint64_t)expiry->count * expiry->publisher_count;
     expirable->bytes = expiry->bytes;
     expirable->next = expiry->next;
+    expirable->young_ms = expiry->young_ms;
     return rc;
 }
 
@@ -169,6 +170,26 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
         progress_close(expiry.publishers[i].progress);
         filter_unref(expiry.publishers[i].filter);
     }
+    return rc;
+}
+
+int query_topic_has_link(struct view *view, const struct topic *topic, bool *ret_has,
+                         struct error *error)
+{
+    struct arena arena = {0};
+    uint32_t *ids;
+    uint32_t count = 0;
+    int rc =
+        view_topic_publishers(view, topic->id, 0, topic->publishers, &arena, &ids, &count, error);
+    *ret_has = false;
+    for (uint32_t i = 0; rc == 0 && i < count && !*ret_has; i++) {
+        struct arena scratch = {0};
+        struct publisher publisher;
+        rc = view_publisher(view, ids[i], &scratch, &publisher, error);
+        *ret_has = rc == 0 && publisher.options.type == PUBLISHER_LINK;
+        arena_close(&scratch);
+    }
+    arena_close(&arena);
     return rc;
 }
 

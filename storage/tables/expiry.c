@@ -26,13 +26,16 @@ bool expiry_select(struct expiry *expiry, const struct command_expire *command,
            (expiry->kind == EXPIRY_ALL || topic->publishers > 0);
 }
 
-static bool is_old(const struct expiry *expiry, uint64_t time_ms)
+static bool is_old(struct expiry *expiry, uint64_t time_ms)
 {
     if (expiry->kind != EXPIRY_OLD)
         return true;
     if (expiry->clock_set_ms != 0 && time_ms > expiry->clock_ms)
         time_ms = expiry->clock_set_ms;
-    return clock_leaps_correct(expiry->leaps, time_ms) <= expiry->cutoff_ms;
+    time_ms = clock_leaps_correct(expiry->leaps, time_ms);
+    if (time_ms > expiry->cutoff_ms && (expiry->young_ms == 0 || time_ms < expiry->young_ms))
+        expiry->young_ms = time_ms;
+    return time_ms <= expiry->cutoff_ms;
 }
 
 /* Returns whether the publisher needs all messages that it has yet to examine. */
@@ -51,7 +54,7 @@ struct need {
 };
 
 /* Adds what the message is to one publisher. */
-static int need_add(struct body_reader *reader, const struct expiry *expiry,
+static int need_add(struct body_reader *reader, struct expiry *expiry,
                     struct expiry_publisher *publisher, const struct expired *message,
                     struct need *need, struct error *error)
 {
@@ -100,14 +103,14 @@ static int need_add(struct body_reader *reader, const struct expiry *expiry,
 int expiry_is_needed(struct body_reader *reader, struct expiry_publisher *publisher,
                      const struct expired *message, bool *ret_needed, struct error *error)
 {
-    static const struct expiry settled = {.kind = EXPIRY_SETTLED, .level = FEATURE_LEVEL_ROOM};
+    struct expiry settled = {.kind = EXPIRY_SETTLED, .level = FEATURE_LEVEL_ROOM};
     struct need need = {0};
     int rc = need_add(reader, &settled, publisher, message, &need, error);
     *ret_needed = need.needed;
     return rc;
 }
 
-static bool too_young(const struct expiry *expiry, const struct message *message)
+static bool too_young(struct expiry *expiry, const struct message *message)
 {
     return !is_old(expiry, message->received_ms) || !is_old(expiry, message->schedule_ms);
 }
@@ -211,6 +214,7 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct e
     expiry->freed = 0;
     expiry->skipped = 0;
     expiry->parsed = 0;
+    expiry->young_ms = 0;
     for (uint32_t i = 0; i < expiry->publisher_count; i++)
         expiry->publishers[i].passed = 0;
     int rc = 0;

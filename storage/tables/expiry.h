@@ -80,6 +80,7 @@ struct expiry {
     uint64_t freed;         /* Their size, without those that are being sent. */
     uint32_t skipped;       /* Messages that were examined and stay. */
     uint64_t parsed;
+    uint64_t young_ms; /* No cutoff before this one would find more; 0: none would. */
 };
 
 /* Sets `kind` and `freed_max` for a command's mode. Returns false if the topic allows nothing to be

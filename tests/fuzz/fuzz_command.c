@@ -169,8 +169,9 @@ static bool again_chore(struct encoder *out, const struct command *from)
         AGAIN(command_circuit_decode(from->body, &circuit),
               command_circuit_encode(out, from->time_ms, &circuit));
     case COMMAND_TAKEOVER:
+    case COMMAND_KEYS_EXPIRE:
         AGAIN(command_id_decode(from->body, &id),
-              command_id_encode(out, COMMAND_TAKEOVER, from->time_ms, id));
+              command_id_encode(out, (enum command_type)from->type, from->time_ms, id));
     case COMMAND_PURGE:
         AGAIN(command_purge_decode(from->body, &id, &rows),
               command_purge_encode(out, from->time_ms, id, rows));
@@ -253,6 +254,7 @@ static bool again(struct encoder *out, struct arena *arena, const struct command
     case COMMAND_RELEASE:
     case COMMAND_EXPIRE:
     case COMMAND_CIRCUIT:
+    case COMMAND_KEYS_EXPIRE:
     case COMMAND_TAKEOVER:
     case COMMAND_PURGE:
     case COMMAND_TOPIC_PURGE:

@@ -28,6 +28,18 @@ static const struct grid_column machine_columns[] = {
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
+static void show_retention(const json_t *cluster)
+{
+    struct encoder text = {0};
+    if (json_count_of(cluster, "retention_min_seconds") == 0)
+        return;
+    value_format_duration(&text, json_count_of(cluster, "retention_seconds"));
+    encoder_print(&text, " now, and at least ");
+    value_format_duration(&text, json_count_of(cluster, "retention_min_seconds"));
+    printf("%-14s  %.*s\n", "retention", (int)text.length, (const char *)text.data);
+    encoder_close(&text);
+}
+
 /* ---- Deliveries ---- */
 
 /* Prints "NAME VALUE", and the command with details unless the value is 0 or empty. */
@@ -178,6 +190,7 @@ static void show_cluster(const struct invocation *invocation, struct client *cli
         has_troubles = status_print_troubles(invocation, client, local);
         putchar('\n');
         show_deliveries(invocation, client, local);
+        show_retention(data);
         printf("%-14s  %lld%s\n", "feature level", json_count_of(data, "level"),
                json_is_true(json_object_get(data, "level_held")) ? ", held" : "");
     } else {

@@ -22,6 +22,18 @@ static void add_time(struct encoder *out, const char *text)
     terminal_escape(out, slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
 }
 
+void value_format_duration(struct encoder *out, long long seconds)
+{
+    if (seconds < 60)
+        encoder_print(out, "%llds", seconds);
+    else if (seconds < 60 * 60)
+        encoder_print(out, "%lldm", seconds / 60);
+    else if (seconds < 48 * 60 * 60)
+        encoder_print(out, "%lldh", seconds / (60 * 60));
+    else
+        encoder_print(out, "%lldd", seconds / (24 * 60 * 60));
+}
+
 /* The node's clock may be ahead of ours, so a time in the future counts as now. */
 static void add_age(struct encoder *out, const char *text)
 {
@@ -33,14 +45,7 @@ static void add_age(struct encoder *out, const char *text)
     long long passed = (long long)(clock_wall_ms() / 1000) - (long long)timegm(&parts);
     if (passed < 0)
         passed = 0;
-    if (passed < 60)
-        encoder_print(out, "%llds", passed);
-    else if (passed < 60 * 60)
-        encoder_print(out, "%lldm", passed / 60);
-    else if (passed < 48 * 60 * 60)
-        encoder_print(out, "%lldh", passed / (60 * 60));
-    else
-        encoder_print(out, "%lldd", passed / (24 * 60 * 60));
+    value_format_duration(out, passed);
 }
 
 static void add_size(struct encoder *out, json_int_t bytes)

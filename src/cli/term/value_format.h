@@ -26,6 +26,8 @@ enum value_kind {
 
 /* Appends the value, or "-" if it is null or missing. A list of strings is separated by commas. */
 void value_format(struct encoder *out, enum value_kind kind, const json_t *value);
+/* Appends a duration as VALUE_AGE shows it. */
+void value_format_duration(struct encoder *out, long long seconds);
 
 /* Returns whether VALUE_DELIVERIES shows this delivery. */
 bool value_is_undelivered(const json_t *delivery);

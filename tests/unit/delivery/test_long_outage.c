@@ -1,5 +1,5 @@
-/* An outage with responses turns the backlog into retries. They must cost no commits, and still
- * expire. */
+/* An outage with responses turns the backlog into retries. They must cost no commits, still
+ * expire, and not overrun a full store. */
 #include "world.h"
 
 #include "storage/model/options.h"
@@ -102,6 +102,49 @@ static void test_probes_go_on_after_the_clock_is_set_back(void **state)
     assert_int_equal(world_counts(world, id).delivered, 30);
 }
 
+/* Returns the requests of ten minutes, after which the target is repaired. */
+static uint32_t requests_while_failing(uint16_t status, bool full)
+{
+    struct world world;
+    world_open(&world, status);
+    world_topic(&world);
+    uint32_t id = abandoned(&world, 0);
+    receiver.rejection = status;
+    world.restrictions.full = full;
+    world_publish(&world, TOPIC, 300);
+    world_run_for(&world, 10 * MINUTE_MS);
+    uint32_t requests = receiver.requests;
+    receiver.is_down = false;
+    world_run_for(&world, full ? 10 * MINUTE_MS : 0);
+    assert_int_equal(world_counts(&world, id).delivered, full ? 300 : 0);
+    world_close(&world);
+    return requests;
+}
+
+static void test_on_a_full_store_a_failing_publisher_sends_two_requests_a_minute(void **state)
+{
+    static const uint16_t statuses[] = {400, 404, 422, 429, 500, 502, 503};
+    (void)state;
+    for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++)
+        assert_in_range(requests_while_failing(statuses[i], true), 15, 20 + 5 + 16);
+    assert_true(requests_while_failing(422, false) > 300);
+}
+
+static void test_on_a_full_store_a_limit_and_a_few_bad_messages_are_no_failing(void **state)
+{
+    struct world *world = *state;
+    uint32_t id = abandoned(world, 0);
+    receiver.is_down = false;
+    receiver.poison_every = 20;
+    receiver.refusal = 429;
+    receiver.rate = 50;
+    receiver.burst = 5;
+    world->restrictions.full = true;
+    world_publish(world, TOPIC, 1000);
+    world_run_for(world, 29 * SECOND_MS);
+    assert_int_equal(world_counts(world, id).delivered, 950);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +152,8 @@ int main(void)
         WORLD_TEST(test_a_pass_through_the_backlog_seldom_forces_a_commit, 2),
         cmocka_unit_test(test_messages_expire_on_time_during_an_outage),
         WORLD_TEST(test_probes_go_on_after_the_clock_is_set_back, 3),
+        cmocka_unit_test(test_on_a_full_store_a_failing_publisher_sends_two_requests_a_minute),
+        WORLD_TEST(test_on_a_full_store_a_limit_and_a_few_bad_messages_are_no_failing, 4),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,9 +89,26 @@ static void test_alone_and_in_two(void **state)
     assert_true(choose(voters, 2).too_few);
 }
 
+static void test_delivery_is_paced_by_the_leader_and_the_majority_with_most_space(void **state)
+{
+    struct disk_voter voters[] = {
+        {.node_id = 1, .answers = true, .left_bytes = 90, .applied_index = 9},
+        {.node_id = 2, .answers = true, .left_bytes = 50, .applied_index = 5},
+        {.node_id = 3, .answers = true, .left_bytes = 10, .applied_index = 8}};
+    (void)state;
+    assert_true(choose(voters, 3).left_bytes == 50 && choose(voters, 3).applied_index == 5);
+    voters[1].answers = false;
+    assert_true(choose(voters, 3).left_bytes == 10 && choose(voters, 3).applied_index == 8);
+    voters[0].left_bytes = 3;
+    assert_int_equal(choose(voters, 3).left_bytes, 3);
+    voters[2].answers = false;
+    assert_int_equal(choose(voters, 3).applied_index, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_delivery_is_paced_by_the_leader_and_the_majority_with_most_space),
         cmocka_unit_test(test_a_full_leader_gives_way_to_who_has_most),
         cmocka_unit_test(test_leadership_does_not_go_back_and_forth),
         cmocka_unit_test(test_who_does_not_answer_is_not_chosen),

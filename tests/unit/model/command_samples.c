@@ -507,6 +507,7 @@ int decode_body(const struct command *command, struct arena *arena)
     case COMMAND_WITHDRAW:
         return command_positions_decode(command->body, arena, &positions);
     case COMMAND_TAKEOVER:
+    case COMMAND_KEYS_EXPIRE:
         return command_id_decode(command->body, &a);
     case COMMAND_PURGE:
     case COMMAND_TOPIC_PURGE:

@@ -275,9 +275,24 @@ static void test_window_of_keys_behind_the_body_is_frozen(void **state)
     encoder_close(&out);
 }
 
+static void test_keys_expire_and_a_brief_outcome_are_frozen(void **state)
+{
+    const struct outcome outcome = {.state = DELIVERY_DEAD, .brief = true};
+    struct encoder out = {0};
+    (void)state;
+    command_outcomes_encode(&out, 1, &(struct command_outcomes){1, 1, &outcome});
+    assert_int_equal(out.data[COMMAND_ENVELOPE_SIZE + 4 + 4 + 8 + 1], 4);
+    out.length = 0;
+    command_id_encode(&out, COMMAND_KEYS_EXPIRE, 1, 0x01020304);
+    assert_int_equal(out.data[1], 63);
+    assert_ends_with(&out, "\4\3\2\1", 4);
+    encoder_close(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_keys_expire_and_a_brief_outcome_are_frozen),
         cmocka_unit_test(test_bytes_are_frozen),
         cmocka_unit_test(test_entries_hold_many_commands),
         cmocka_unit_test(test_authors_come_back),

@@ -183,7 +183,7 @@ static void test_disk_has_space_for_the_backlog(void **state)
     assert_non_null(watermarks_reason(&now, &limits));
     now.space.reusable_bytes = 100 * MIB;
     now.disk_free_bytes = 50 * MIB;
-    assert_non_null(watermarks_reason(&now, &limits));
+    assert_null(watermarks_reason(&now, &limits));
 }
 
 /* The process may have less address space than the default map takes. */

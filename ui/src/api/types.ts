@@ -2638,6 +2638,10 @@ export interface components {
             level: number;
             /** @description Whether the feature level is held, so that a downgrade is possible. */
             level_held: boolean;
+            /** @description Only with `--retention-min`: the default retention that is in effect. */
+            retention_seconds?: number;
+            /** @description The setting `--retention-min`, if it is set. */
+            retention_min_seconds?: number;
             members: components["schemas"]["Member"][];
         };
         Transfer: {

@@ -1,0 +1,38 @@
+/* early_retention.h - --retention-min: removes the oldest settled messages of all topics before their
+ * retention is over, while the store is near its limit.
+ *
+ * A *round* removes what has settled by a cutoff from each topic in turn, and the next round has a
+ * later cutoff. It ends wherever the store has shrunk enough, and goes on from there next time.
+ *
+ * It spares topics with a retention of their own or WHEN_FULL_REFUSE, those without a publisher,
+ * whose messages nobody has had, and those with a link, whose centre may be restored.
+ * No I/O but reading the store. Thread: one at a time. */
+#ifndef POSTOFFICE_LEADER_EARLY_RETENTION_H
+#define POSTOFFICE_LEADER_EARLY_RETENTION_H
+
+#include "maintenance_steps.h"
+
+enum { EARLY_BEGIN_PERCENT = 85, EARLY_END_PERCENT = 80 };
+
+struct early_retention {
+    struct store *store;
+    uint64_t min_seconds;
+    uint64_t capacity_bytes; /* The caller sets it before each step. */
+
+    uint64_t cutoff_ms;
+    uint32_t empty_rounds; /* In a row. */
+    struct early_round {
+        uint32_t after_id; /* The last topic that is done, ... */
+        uint32_t topic_id; /* ... and the one whose scan goes on ... */
+        uint64_t position; /* ... here. */
+        uint64_t young_ms; /* As in struct expiry. */
+        uint64_t skipped;
+        bool has_removed;
+    } round;
+};
+
+/* Finds the next step of `step->early`, if the store is above EARLY_END_PERCENT. */
+int early_retention_find(struct maintenance_step *step, struct view *view, struct arena *arena,
+                         struct error *error);
+
+#endif
