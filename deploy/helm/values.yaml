@@ -23,6 +23,10 @@ storage:
   size: 20Gi
   className: "" # Empty: the default one.
 
+# Such as 1h. When a volume is nearly full, the oldest delivered messages are then removed early, but
+# none younger than this. Empty: all are kept for their retention, and new messages are refused.
+retentionMin: ""
+
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}

@@ -808,3 +808,27 @@ tests:
             exp_annotations:
               summary: "publisher 1 (orders to crm.example) is paused, and its messages have waited for 1d 1h 0m 0s"
               description: "They stay in the store until it is resumed. `postoffice publisher show 1` says who has paused it, and why."
+
+  - name: a store that --retention-min keeps level fires no alert, until it grows on
+    interval: 1m
+    input_series:
+      - series: 'postoffice_retention_min_seconds{job="postoffice",instance="n1"}'
+        values: '3600x40'
+      - series: 'postoffice_store_file_bytes{job="postoffice",instance="n1"}'
+        values: '900x40'
+      - series: 'postoffice_store_reusable_bytes{job="postoffice",instance="n1"}'
+        values: '135x20 50x19'
+      - series: 'postoffice_store_limit_bytes{job="postoffice",instance="n1"}'
+        values: '1000x40'
+      - series: 'postoffice_disk_reserve_bytes{job="postoffice",instance="n1"}'
+        values: '200x40'
+      - series: 'postoffice_disk_room_bytes{job="postoffice",instance="n1"}'
+        values: '135x20 50x19'
+    promql_expr_test:
+      - expr: count(ALERTS{alertname=~"Postoffice(StoreNearLimit|DiskNearlyFull)"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: count(ALERTS{alertname=~"Postoffice(StoreNearLimit|DiskNearlyFull)",alertstate="firing"})
+        eval_time: 39m
+        exp_samples:
+          - {labels: "{}", value: 2}

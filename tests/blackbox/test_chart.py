@@ -192,6 +192,12 @@ def test_fullname_override_never_renames_a_cluster(tmp_path, version, parent):
     assert ("StatefulSet", "other") in helm(tmp_path, "events", new, **values)
 
 
+def test_retention_min_reaches_the_nodes(tmp_path):
+    made = helm(tmp_path, "postoffice", retentionMin="1h")["StatefulSet", "postoffice"]
+    variables = made["spec"]["template"]["spec"]["containers"][0]["env"]
+    assert {"name": "POSTOFFICE_RETENTION_MIN", "value": "1h"} in variables
+
+
 def test_fullname_override_names_a_new_cluster(tmp_path):
     done = as_installed(tmp_path, {}, CHART, {"fullnameOverride": "other"})
     assert ("StatefulSet", "other") in objects_in(done)

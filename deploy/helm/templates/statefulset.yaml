@@ -47,6 +47,9 @@
 {{- if .Values.definitionsConfigMap }}
 - {name: POSTOFFICE_DEFINITIONS, value: /definitions/definitions.json}
 {{- end }}
+{{- with .Values.retentionMin }}
+- {name: POSTOFFICE_RETENTION_MIN, value: {{ quote . }}}
+{{- end }}
 {{- end }}
 
 {{- define "postoffice.container" }}

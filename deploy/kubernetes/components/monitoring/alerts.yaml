@@ -78,8 +78,12 @@ spec:
             summary: "no node of {{ $labels.job }} takes messages"
             description: "/readyz/write?verbose on each node says why."
 
+        # --retention-min keeps the store below 85 % of its space, so this alert and the next begin at 90 % then.
         - alert: PostofficeStoreNearLimit
-          expr: (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.75 * 0.9
+          expr: >
+            (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.9 * 0.9
+            or ((postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.75 * 0.9
+              unless postoffice_retention_min_seconds > 0)
           for: 10m
           labels:
             severity: ticket
@@ -90,8 +94,11 @@ spec:
         # The last line is for nodes before 0.6.0.
         - alert: PostofficeDiskNearlyFull
           expr: >
-            postoffice_disk_room_bytes < postoffice_disk_reserve_bytes
-            or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 3
+            postoffice_disk_room_bytes < postoffice_disk_reserve_bytes / 9
+            or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 9
+            or ((postoffice_disk_room_bytes < postoffice_disk_reserve_bytes
+                or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 3)
+              unless postoffice_retention_min_seconds > 0)
             or (postoffice_disk_free_bytes < 2 * postoffice_disk_reserve_bytes unless postoffice_disk_room_bytes)
           for: 5m
           labels:
