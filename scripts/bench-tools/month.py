@@ -6,6 +6,7 @@ the way a backup is read slowly, a member is away, and a large topic is deleted.
 else may write to the disk meanwhile.
 
 Before that, a single node takes a batch with one message for each of many topics.
+Afterwards comes a year in which nobody intervenes (year.py).
 """
 
 import argparse
@@ -18,6 +19,7 @@ import threading
 import time
 from pathlib import Path
 
+import year
 from backlog import FastReceiver, add_publisher, add_topic, fill
 from nodes import Cluster, Node, free_port
 
@@ -241,8 +243,7 @@ def wide_batches(arguments: argparse.Namespace) -> None:
     )
 
 
-def bench(arguments):
-    wide_batches(arguments)
+def a_month(arguments):
     seconds = arguments.minutes * 60
     cluster = Cluster(
         arguments.binary,
@@ -265,3 +266,12 @@ def bench(arguments):
     finally:
         receiver.close()
         cluster.close()
+
+
+PART_NAMES = {"wide": wide_batches, "month": a_month, "year": year.bench}
+
+
+def bench(arguments: argparse.Namespace) -> None:
+    for name, run_part in PART_NAMES.items():
+        if name in (arguments.part or PART_NAMES):
+            run_part(arguments)
