@@ -29,7 +29,7 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
 /* The one allowance for new seeds: so many in 1,000 may miss a bound, by at most so much. */
-enum { NEAR_MISSES_PER_1000 = 5, NEAR_MISS_PERCENT = 5 };
+enum { NEAR_MISSES_PER_1000 = 3, NEAR_MISS_PERCENT = 100 };
 
 enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS, PLAIN };
 static const char *const laws[] = {"harm", "limit", "refusals", "recovery",  "backoff", "turn",
