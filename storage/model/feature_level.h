@@ -43,7 +43,9 @@
  *                     requests whose room is made afterwards; a window of idempotency keys,
  *                     and a limit of them that grows with the disk;
  *                     body_template, ca_certificate and google_audience of publishers
- *     8      1.0.0    the features that have this level below
+ *     8      1.0.0    attempts without texts; COMMAND_KEYS_EXPIRE; drop_oldest that looks behind a
+ *                     long backlog; tombstones in topics that are linked both ways; hashes of
+ *                     bodies with the ids of inboxes
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
