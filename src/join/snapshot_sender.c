@@ -11,7 +11,7 @@
 
 enum {
     KEEP_LOG_MS = 120000, /* After a snapshot: the member restarts and connects. */
-    CHECK_EVERY_BYTES = 16 * 1024 * 1024,
+    CHECK_MS = 250,       /* Between looks at the store's space. */
 };
 
 /* Who owns a snapshot's plain fields: the thread, or else the loop. */
@@ -30,8 +30,8 @@ struct snapshot {
     uint64_t index;     /* The least that is wanted; later that of the view. */
     struct encoder meta;
     struct snapshot_meter meter;
-    uint64_t file_bytes; /* Of the store, at the beginning. */
-    uint64_t next_check; /* Bytes sent when its growth is checked next. */
+    _Atomic uint64_t file_bytes; /* Of the store, at the beginning; 0: not known yet. */
+    const char *given_up;        /* The loop's: why it has interrupted the wire. */
     int rc;
     struct error error;
 };
@@ -46,7 +46,7 @@ struct kept_log {
 struct snapshot_sender {
     struct snapshot_sender_parts parts;
     uv_async_t async;
-    uv_timer_t timer; /* Releases the log. */
+    uv_timer_t timer; /* Watches the store's growth, and releases the log. */
     LIST_HEAD(, snapshot) snapshots;
     struct kept_log kept[PEERS_MAX];
     _Atomic bool stopping;
@@ -62,19 +62,11 @@ static void on_applied(struct writer_waiter *waiter)
 static int write_some(void *context, struct slice bytes, struct error *error)
 {
     struct snapshot *snapshot = context;
-    const struct snapshot_sender_parts *parts = &snapshot->sender->parts;
     if (snapshot->sender->stopping)
         return error_set(error, ERR_CANCELLED, "this node is stopping");
     int rc = wire_write(&snapshot->wire, bytes, error);
     snapshot->meter.bytes += bytes.length;
-    uint64_t sent = snapshot->meter.bytes;
-    if (rc != 0 || sent < snapshot->next_check)
-        return rc;
-    /* The view keeps old pages from being reused, so the store grows. */
-    snapshot->next_check = sent + CHECK_EVERY_BYTES;
-    struct writer_statistics now = writer_statistics(parts->writer);
-    const char *reason = watermarks_pin_reason(&now, snapshot->file_bytes, &parts->watermarks);
-    return reason == NULL ? 0 : error_set(error, ERR_NO_SPACE, "%s", reason);
+    return rc;
 }
 
 static int send_view(struct snapshot *snapshot, struct view *view, struct error *error)
@@ -118,7 +110,7 @@ static void *run(void *argument)
 
 /* ---- The loop ---- */
 
-static void on_keep_over(uv_timer_t *timer);
+static void on_timer(uv_timer_t *timer);
 
 /* Keeps the log for the snapshots that are under way or have just been sent. */
 static void keep_log(struct snapshot_sender *sender)
@@ -126,7 +118,7 @@ static void keep_log(struct snapshot_sender *sender)
     const struct snapshot *snapshot;
     uint64_t now = clock_ms();
     uint64_t from = UINT64_MAX;
-    uint64_t next_ms = UINT64_MAX;
+    uint64_t next_ms = LIST_EMPTY(&sender->snapshots) ? UINT64_MAX : now + CHECK_MS;
     if (sender->stopping)
         return;
     LIST_FOREACH(snapshot, &sender->snapshots, link)
@@ -141,12 +133,30 @@ static void keep_log(struct snapshot_sender *sender)
     }
     cluster_keep_from(sender->parts.cluster, from);
     if (next_ms != UINT64_MAX)
-        uv_timer_start(&sender->timer, on_keep_over, next_ms - now, 0);
+        uv_timer_start(&sender->timer, on_timer, next_ms - now, 0);
 }
 
-static void on_keep_over(uv_timer_t *timer)
+/* A view keeps old pages from being reused, so the store grows, also while the thread is blocked. */
+static void check_growth(struct snapshot *snapshot)
 {
-    keep_log(timer->data);
+    const struct snapshot_sender_parts *parts = &snapshot->sender->parts;
+    if (snapshot->file_bytes == 0 || snapshot->given_up != NULL)
+        return;
+    struct writer_statistics now = writer_statistics(parts->writer);
+    snapshot->given_up = watermarks_pin_reason(&now, snapshot->file_bytes, &parts->watermarks);
+    if (snapshot->given_up != NULL)
+        wire_interrupt(&snapshot->wire);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct snapshot_sender *sender = timer->data;
+    struct snapshot *snapshot;
+    LIST_FOREACH(snapshot, &sender->snapshots, link)
+    {
+        check_growth(snapshot);
+    }
+    keep_log(sender);
 }
 
 /* Returns the node's place, or else the one that is over first. */
@@ -181,7 +191,8 @@ static void finish(struct snapshot *snapshot)
     else if (snapshot->rc != ERR_CANCELLED)
         LOG_WARN("rebuild", "cannot send a snapshot; the other node will retry",
                  FIELD_U64("node", snapshot->node_id), FIELD_U64("bytes", snapshot->meter.bytes),
-                 FIELD_TEXT("error", snapshot->error.text));
+                 FIELD_TEXT("error", snapshot->given_up != NULL ? snapshot->given_up
+                                                                : snapshot->error.text));
     /* A node that has asked again has not used its earlier snapshot. */
     struct kept_log *kept = kept_for(sender, snapshot->node_id);
     if (snapshot->rc == 0)

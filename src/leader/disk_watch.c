@@ -16,6 +16,7 @@ enum {
     /* Delivery's commands get this part of what is left at a time. They take up to five times their
      * size in the store, and the members' figures may lack a few such parts. */
     DELIVERY_SHARE = 32,
+    LOG_FREE_BYTES = BOUND_DISK_ROOM_BYTES / 2,
     CRAWL_BYTES = 1024 * 1024,
 };
 
@@ -113,7 +114,8 @@ static void on_timer(uv_timer_t *timer)
     struct cluster_status cluster = cluster_status(watch->cluster);
     struct disk_choice choice = {.left_bytes = writer.left_bytes, .applied_index = UINT64_MAX};
     uint64_t room = cluster.no_space ? 0 : watermarks_room(&writer, &watch->watermarks);
-    cluster_need_space(watch->cluster, room == 0);
+    /* The store's free pages count as room, but are no use to the log. */
+    cluster_need_space(watch->cluster, room == 0 || writer.disk_free_bytes < LOG_FREE_BYTES);
     if (cluster.leading)
         choice = choose(watch, room, writer.left_bytes);
     watch->too_few = choice.too_few;

@@ -9,7 +9,7 @@ import time
 import pytest
 
 import test_cluster_full_disk
-from cluster import PATIENT
+from cluster import PATIENT, standing_still
 from marks import release_only
 from node import wait_until
 from puller import metric
@@ -176,3 +176,45 @@ def test_an_emptied_store_accepts_messages_however_full_its_disk(volumes, new_no
     wait_until(lambda: publish(node).status == 507, "it refuses")
     node.request("PATCH", "/api/topics/orders", {"retention_seconds": 1})
     wait_until(lambda: publish(node).status == 201, "publishing resumes")
+
+
+@pytest.mark.nightly
+def test_a_snapshot_that_nobody_reads_does_not_fill_the_disk(volumes, new_cluster):
+    def is_given_up():
+        for _ in range(5):
+            leader.post("/api/messages", {"topic": "orders", "payload": "x" * 900_000}, quiet=True)
+        return "the store's file grew meanwhile" in leader.log()
+
+    disks = on_small_disks(volumes, 1, 3, size=490 * MIB)
+    cluster = new_cluster(*PATIENT, "--retention-min=1s", make=disks)
+    leader, _, empty = cluster.nodes
+    cluster.make_leader(leader)
+    leader.topic()
+    leader.publisher("http://127.0.0.1:1/", filter={"attributes": {"kind": "none"}})
+    for _ in range(230):
+        leader.publish("x" * 900_000, quiet=True)
+    assert empty.stop() == 0
+    shutil.rmtree(empty.directory)
+    empty.start(wait=False)
+    deadline = time.monotonic() + LONG
+    while shutil.disk_usage(empty.directory.parent).used < 60 * MIB:
+        assert time.monotonic() < deadline, "no snapshot arrives"
+        time.sleep(0.001)  # wait_until() would miss the moment.
+    with standing_still(empty):
+        wait_until(is_given_up, "the leader gives up the snapshot")
+        wait_until(lambda: publish(leader).status == 201, "publishing goes on")
+
+
+@pytest.mark.nightly
+def test_the_log_for_an_absent_member_does_not_count_on_free_pages(volumes, new_cluster):
+    cluster = new_cluster(*PATIENT, make=on_small_disks(volumes, 1, size=900 * MIB))
+    leader, _, absent = cluster.nodes
+    cluster.make_leader(leader)
+    leader.topic()
+    assert absent.stop() == 0
+    for _ in range(130):
+        leader.publish("x" * 900_000, quiet=True)
+    leader.delete("/api/topics/orders?force=true")
+    wait_until(lambda: metric(leader, "store_reusable_bytes") > 100 * MIB, "the store is empty")
+    leave_free(leader.directory.parent, 50 * MIB)
+    leader.wait_log("deleting log entries that absent members lack")
