@@ -25,6 +25,8 @@ static int find_link_in(struct store *store, uint32_t topic_id, struct error *er
     return rc;
 }
 
+/* A damaged message gets none, and must not stop a member that is needed. Its store has noted the
+ * damage, and will be rebuilt. */
 static int remember(struct store *store, uint32_t topic_id, enum tombstone_cause cause,
                     const struct expired *messages, uint32_t count, struct error *error)
 {
@@ -37,7 +39,7 @@ static int remember(struct store *store, uint32_t topic_id, enum tombstone_cause
         rc = body_get(&reader, messages[i].id, &message, NULL, error);
         if (rc == 0)
             all[found++] = tombstone_of(message.id, &message);
-        else if (record_is_lost(&store->transaction, rc))
+        else if (rc == ERR_CORRUPT || rc == ERR_NOT_FOUND)
             rc = 0;
     }
     body_reader_close(&reader);

@@ -8,6 +8,7 @@ import pytest
 
 from node import run_program, wait_until
 from receiver import Reply
+from test_feature_level import wait_level
 from test_rules import metric
 from test_scrub import scrubbed
 
@@ -232,11 +233,24 @@ def test_a_leader_skips_nothing_for_a_damaged_key(cluster, receiver, key, offset
     receiver.wait_messages(ids)
 
 
-def test_a_needed_member_deletes_what_is_damaged(cluster):
+def link_both_ways(node, far):
+    """The topic then reads each message that it removes, to leave a tombstone."""
+    far.topic()
+    for source, target in ((node, far), (far, node)):
+        source.publisher(f"{target.url}/api/topics/orders", type="postoffice")
+    far.publish("over the link")
+    wait_until(lambda: listed(node), "the link has connected")
+
+
+@pytest.mark.parametrize("linked", [False, True], ids=["plain", "linked"])
+def test_a_needed_member_deletes_what_is_damaged(cluster, new_node, linked):
     leader = cluster.wait_leader()
     damaged, away = cluster.followers()
+    wait_level(leader)
     away.kill()
     leader.topic()
+    if linked:
+        link_both_ways(leader, new_node())
     leader.publish(PAYLOADS["large"])
     damage(damaged)
     keep_for(leader, 1)
