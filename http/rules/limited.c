@@ -2,6 +2,7 @@
 
 #include "base/bounds.h"
 #include "base/slice_parse.h"
+#include "http/rules/publisher_secrets.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/pull.h"
 
@@ -172,18 +173,22 @@ static bool keeps_host(struct slice old_url, struct slice new_url)
     return host.length > 0 && slice_equal_ignoring_case(host_of(old_url), host);
 }
 
-static bool sets_text(struct slice old, struct slice new)
+static bool has_all_headers(struct slice headers, struct slice wanted)
 {
-    return new.length > 0 && !slice_equal(old, new);
+    struct slice name, value, found;
+    while (text_list_next(&wanted, &name) == 0 && text_list_next(&wanted, &value) == 0)
+        if (!publisher_header_find(headers, name, &found) || !slice_equal(value, found))
+            return false;
+    return true;
 }
 
-/* Returns whether the change chooses the method, a header or the body. */
+/* Returns whether the change chooses the method, a header or the body. A client may send the same
+ * headers back in another order. */
 static bool shapes_request(const struct publisher_options *old, const struct publisher_options *new)
 {
     return old->method != new->method || !slice_equal(old->body_template, new->body_template) ||
-           !slice_equal(old->headers, new->headers) ||
-           sets_text(old->basic_auth, new->basic_auth) ||
-           sets_text(old->bearer_token, new->bearer_token);
+           !has_all_headers(old->headers, new->headers) ||
+           !has_all_headers(new->headers, old->headers);
 }
 
 void limited_mark_publisher(enum role limited, uint32_t level, const struct publisher_options *old,

@@ -23,8 +23,9 @@ const char *publisher_secrets_keep(struct publisher_options *options,
                                    const struct publisher_options *stored, uint64_t given,
                                    struct arena *arena, const char **ret_text);
 
-/* Returns a stored credential that such a change would use for any other URL, method, template or
- * OAuth grant, or NULL. `given_headers` are those of the request, with their masks. */
+/* Returns a stored credential that such a change would use for any other URL, method or OAuth
+ * grant, or for a customer's template on the vendor's publisher, or NULL. `options` have passed
+ * limited_mark_publisher(). `given_headers` are those of the request, with their masks. */
 const char *publisher_secrets_moved(const struct publisher_options *options,
                                     const struct publisher_options *stored, uint64_t given,
                                     struct slice given_headers);

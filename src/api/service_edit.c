@@ -368,11 +368,15 @@ static bool merge_options(struct service_edit *edit, const struct publisher *pub
         field = publisher_secrets_keep(options, &publisher->options, edit->publisher.given,
                                        &edit->texts, &detail);
     if (field == NULL && !limited_moves_credentials(edit->author.limited, options->type)) {
-        field = publisher_secrets_moved(options, &publisher->options, edit->publisher.given,
+        struct publisher_options marked = *options;
+        marked.of_customer = publisher->options.of_customer;
+        limited_mark_publisher(edit->author.limited, service_next_level(service),
+                               &publisher->options, &marked);
+        field = publisher_secrets_moved(&marked, &publisher->options, edit->publisher.given,
                                         edit->publisher.options.headers);
         detail = "must be given again, or removed with null: this token "
-                 "cannot use the stored value for another URL, method, body_template, "
-                 "ca_certificate or OAuth grant";
+                 "cannot use the stored value for another URL, method, ca_certificate or OAuth "
+                 "grant, or to reshape the requests of a publisher that is not its own";
     }
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);

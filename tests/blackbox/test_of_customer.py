@@ -1,5 +1,6 @@
 """The option of_customer: who sets it, and that it outlasts export, apply and an upgrade."""
 
+import itertools
 import json
 import os
 import subprocess
@@ -101,6 +102,44 @@ def test_a_customers_template_confines_and_gets_no_stored_credential(node):
     assert patch(customer, 1, body_template="1").status == 400
     assert patch(customer, 1, body_template="1", bearer_token=None).status == 200
     assert values(node)[0] == "confined"
+
+
+def test_a_customer_edits_its_own_template_and_keeps_its_credentials(node):
+    wait_level(node)
+    customer = change_as_customer(node)
+    own = customer.publisher("http://127.0.0.1:9/own", bearer_token="a", headers={"x-key": "b"})
+    for template in ("1", "2", None):
+        assert patch(customer, own["id"], body_template=template).status == 200
+
+
+@pytest.mark.parametrize("stored, change", [
+    ({"bearer_token": "old"}, {"bearer_token": "new"}),
+    ({}, {"basic_auth": "user:new"}),
+    ({"headers": {"x-b": "1", "x-a": "2"}}, {"headers": {"X-A": "***", "x-b": "***"}}),
+], ids=["bearer_token", "basic_auth", "headers"])
+def test_a_new_credential_or_the_same_headers_confine_nothing(node, stored, change):
+    wait_level(node)
+    customer = change_as_customer(node)
+    assert patch(node, 1, **stored).status == 200
+    assert patch(customer, 1, **change).status == 200
+    assert values(node)[0] == "no"
+
+
+def test_no_series_of_changes_sends_a_customers_template_with_the_vendors_credential(node):
+    oauth = {"oauth_token_url": "http://127.0.0.1:9/", "oauth_client_id": "a", "oauth_client_secret": "b"}
+    steps = [
+        [{"headers": {"x-key": "***", "x-more": "1"}}],
+        [{"body_format": "envelope"}, {"body_format": "payload"}],
+        [oauth, dict.fromkeys(oauth)],
+    ]
+    wait_level(node)
+    customer = change_as_customer(node)
+    for number, series in enumerate(itertools.permutations(steps)):
+        made = node.publisher(f"http://127.0.0.1:9/{number}", headers={"x-key": "vendors"})["id"]
+        for step in series:
+            for change in step:
+                patch(customer, made, **change)
+            assert b"must be given again" in patch(customer, made, body_template="1").body
 
 
 def test_equal_names_of_customers_outlast_export_and_apply(node, tmp_path):

@@ -28,8 +28,6 @@ static const struct {
     {"method", CONFINES | NEEDS_CREDENTIALS},
     {"body_template", CONFINES | NEEDS_CREDENTIALS},
     {"headers", CONFINES},
-    {"basic_auth", CONFINES},
-    {"bearer_token", CONFINES},
     {"body_format", UNSIGNS},
     {"ca_certificate", NEEDS_CREDENTIALS},
     {"oauth_client_id", NEEDS_CREDENTIALS},
@@ -37,7 +35,9 @@ static const struct {
     {"oauth_audience", NEEDS_CREDENTIALS},
     {"of_customer", REFUSED},
     {"google_audience", REFUSED},
-    /* These prove who sends, and put no text of the customer into the request. */
+    /* These prove who sends, and do not change what is asked of the target. */
+    {"basic_auth", HARMLESS},
+    {"bearer_token", HARMLESS},
     {"secret", HARMLESS},
     {"client_certificate", HARMLESS},
     {"client_key", HARMLESS},
@@ -66,7 +66,7 @@ static const struct {
     {"target_is_secret", HARMLESS},
 };
 
-static unsigned effects_of_change(const struct option_info *option)
+static unsigned effects_of_change(const struct option_info *option, struct slice headers)
 {
     struct publisher_options old;
     publisher_options_init(&old);
@@ -76,7 +76,9 @@ static unsigned effects_of_change(const struct option_info *option)
     old.max_in_flight = 2;
     struct publisher_options new = old;
     void *member = (char *)&new + option->offset;
-    if (option->type >= OPTION_TEXT)
+    if (member == &new.headers)
+        new.headers = headers;
+    else if (option->type >= OPTION_TEXT)
         *(struct slice *)member = slice_text("https://inner/other");
     else
         *(uint8_t *)member ^= 1;
@@ -92,20 +94,25 @@ static unsigned effects_of_change(const struct option_info *option)
 static void test_every_option_has_a_row_that_the_rules_follow(void **state)
 {
     enum { ROWS = sizeof rows / sizeof *rows };
+    struct encoder headers = {0};
     (void)state;
+    text_list_add(&headers, slice_text("x-tenant"));
+    text_list_add(&headers, slice_text("another"));
     OPTIONS_FOREACH (option, publisher_option_table) {
         size_t i = 0;
         if (option->name == NULL)
             continue;
+        unsigned effects = effects_of_change(option, encoder_slice(&headers));
         while (i < ROWS && strcmp(rows[i].name, option->name) != 0)
             i++;
         if (i == ROWS)
             fail_msg("say here what a customer's change of %s does to confinement and credentials",
                      option->name);
-        else if (effects_of_change(option) != rows[i].effects)
-            fail_msg("%s has the effects %u, and its row says %u", option->name,
-                     effects_of_change(option), rows[i].effects);
+        else if (effects != rows[i].effects)
+            fail_msg("%s has the effects %u, and its row says %u", option->name, effects,
+                     rows[i].effects);
     }
+    encoder_close(&headers);
 }
 
 int main(void)
