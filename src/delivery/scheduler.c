@@ -51,6 +51,7 @@ struct scheduler *scheduler_new(const struct delivery_port *port,
     TAILQ_INIT(&scheduler->to_step);
     for (int i = 0; i < REQUEST_KINDS; i++)
         TAILQ_INIT(&scheduler->waits_to_send[i]);
+    TAILQ_INIT(&scheduler->waits_for_loan);
     return scheduler;
 }
 
@@ -386,7 +387,7 @@ static void step(struct scheduler *scheduler, struct delivery_publisher *publish
     send_all(scheduler, publisher, most != UINT32_MAX, now_ms);
     /* What was sent has used up the rate limit until then. */
     uint64_t wake_ms = sooner(effects.wake_ms, pipeline_limited_until_ms(pipeline, now_ms));
-    wake_ms = sooner(wake_ms, scheduler_memory_wake_ms(scheduler, publisher, now_ms));
+    wake_ms = sooner(wake_ms, scheduler_wait_for_memory(scheduler, publisher, now_ms));
     timer_heap_set(&scheduler->timers, &publisher->timer,
                    sooner(wake_ms, scheduler_caution_ends_ms(publisher, most)));
 }

@@ -63,6 +63,7 @@ struct delivery_publisher {
     bool woken;           /* A request is kept for it until its next turn. */
     uint32_t sends;       /* In flight. */
     size_t filled_bytes;  /* Of the templates of those. */
+    bool has_loan;        /* They count as `lent_bytes`. */
     uint64_t answered_ms; /* When its target last answered. */
     uint64_t asked_ms;    /* Since when it has waited for a result. */
     uint64_t turn_ms;     /* It got no answer, and sends nothing until then. */
@@ -72,6 +73,7 @@ struct delivery_publisher {
      * requests are in use. */
     struct fifo_entry to_step;
     struct fifo_entry waits_for_messages;
+    struct fifo_entry waits_for_loan;
     struct fifo_entry waits_to_send;
     struct fifo *send_queue; /* Of `waits_to_send`; NULL: it never waited. */
 };
@@ -88,6 +90,7 @@ struct scheduler {
     struct fifo to_step;
     /* Publishers that wait until requests of others end. */
     struct fifo waits_to_send[REQUEST_KINDS];
+    struct fifo waits_for_loan;
     struct timer_heap timers;
     struct timer retry; /* Of scheduler_run(), when the port was not ready. */
     struct releases releases;
@@ -105,7 +108,8 @@ struct scheduler {
     uint32_t trials;      /* Those of them that belong to unresponsive publishers. */
     uint32_t kept;        /* Requests that are kept for publishers. */
     uint32_t active;      /* Publishers that are not paused. */
-    size_t filled_bytes;  /* Of all publishers. */
+    size_t filled_bytes;  /* Of all publishers without a loan, ... */
+    size_t lent_bytes;    /* ... and of the others. */
     struct encoder command;
     struct scheduler_statistics statistics;
 };
@@ -143,9 +147,9 @@ void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publi
 /* scheduler_templates.c: returns whether the publisher's next request must wait for memory. */
 bool scheduler_lacks_memory(const struct scheduler *scheduler,
                             const struct delivery_publisher *publisher);
-/* Returns when such a publisher looks again; 0: it does not wait. */
-uint64_t scheduler_memory_wake_ms(const struct scheduler *scheduler,
-                                  const struct delivery_publisher *publisher, uint64_t now_ms);
+/* Queues such a publisher after its step. Returns when it looks again; 0: it does not wait. */
+uint64_t scheduler_wait_for_memory(struct scheduler *scheduler,
+                                   struct delivery_publisher *publisher, uint64_t now_ms);
 /* Sets the size of the filled templates that a publisher has in flight. */
 void scheduler_count_filled(struct scheduler *scheduler, struct delivery_publisher *publisher,
                             size_t bytes);

@@ -92,6 +92,7 @@ void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_
     fifo_remove(&scheduler->to_step, &publisher->to_step);
     fifo_remove(&topic->waits_for_messages, &publisher->waits_for_messages);
     scheduler_stop_waiting(publisher);
+    fifo_remove(&scheduler->waits_for_loan, &publisher->waits_for_loan);
     scheduler_take_turn(scheduler, publisher);
     timer_heap_set(&scheduler->timers, &publisher->timer, 0);
     LIST_REMOVE(publisher, link);

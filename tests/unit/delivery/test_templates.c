@@ -89,8 +89,7 @@ static uint32_t add_endpoint(struct run *run, uint32_t topic_id, uint32_t answer
     return id;
 }
 
-/* Returns the most memory that was in use. */
-static size_t serve_customers(uint64_t seed, bool hides_sizes)
+static struct run *run_new(uint64_t seed, bool hides_sizes)
 {
     static const struct delivery_port port = {.send = port_send, .cancel = port_cancel};
     struct run *run = memory_new_zeroed(1, sizeof *run);
@@ -100,6 +99,14 @@ static size_t serve_customers(uint64_t seed, bool hides_sizes)
     world->steady = true;
     world->target = &port;
     world_crash(world);
+    return run;
+}
+
+/* Returns the most memory that was in use. */
+static size_t serve_customers(uint64_t seed, bool hides_sizes)
+{
+    struct run *run = run_new(seed, hides_sizes);
+    struct world *world = &run->world;
     for (int i = 0; i < CUSTOMERS; i++) {
         uint32_t topic_id = world_topic(world);
         uint32_t answers = (uint32_t)world_random(world, 3);
@@ -131,6 +138,41 @@ static void test_silent_targets_neither_fill_the_memory_nor_stop_a_healthy_one(v
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         assert_true(serve_customers(seed, false) <= BOUND_FILLED_TEMPLATES);
     assert_true(serve_customers(1, true) > BOUND_FILLED_TEMPLATES);
+}
+
+/* Answers one request at a time, so that the others keep their memory. */
+static void answer_slowly(struct run *run, uint32_t count)
+{
+    for (; count > 0; count--) {
+        if (run->held_count > 0) {
+            uint32_t index = (uint32_t)world_random(&run->world, run->held_count);
+            scheduler_report(run->world.scheduler, &run->held[index], run->world.now_ms);
+            release(run, index);
+        }
+        run_for(run, TICK_MS);
+    }
+}
+
+static void test_a_new_publisher_does_not_wait_for_the_backlogs_of_busy_ones(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct run *run = run_new(seed, false);
+        struct world *world = &run->world;
+        uint32_t topic_id = world_topic(world);
+        for (uint64_t busy = 6 + world_random(world, ENDPOINTS); busy > 0; busy--)
+            add_endpoint(run, topic_id, 1);
+        world_publish(world, topic_id, 5 * MESSAGES);
+        answer_slowly(run, MESSAGES);
+        uint32_t first = add_endpoint(run, topic_id, UINT32_MAX);
+        for (int i = 1; i < ENDPOINTS; i++)
+            add_endpoint(run, topic_id, UINT32_MAX);
+        answer_slowly(run, 5 * MESSAGES);
+        for (uint32_t id = first; id < first + ENDPOINTS; id++)
+            assert_true(world_counts(world, id).delivered > 0);
+        world_close(world);
+        free(run);
+    }
 }
 
 /* ---- Pull ---- */
@@ -195,6 +237,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_silent_targets_neither_fill_the_memory_nor_stop_a_healthy_one),
+        cmocka_unit_test(test_a_new_publisher_does_not_wait_for_the_backlogs_of_busy_ones),
         cmocka_unit_test(test_polls_fill_templates_over_several_turns_and_others_do_not_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
