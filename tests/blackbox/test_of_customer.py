@@ -126,7 +126,8 @@ def test_a_new_credential_or_the_same_headers_confine_nothing(node, stored, chan
 
 
 def test_no_series_of_changes_sends_a_customers_template_with_the_vendors_credential(node):
-    oauth = {"oauth_token_url": "http://127.0.0.1:9/", "oauth_client_id": "a", "oauth_client_secret": "b"}
+    oauth = {"oauth_token_url": "http://127.0.0.1:9/", "oauth_client_id": "a",
+             "oauth_client_secret": "b"}
     steps = [
         [{"headers": {"x-key": "***", "x-more": "1"}}],
         [{"body_format": "envelope"}, {"body_format": "payload"}],
