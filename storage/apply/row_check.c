@@ -203,3 +203,28 @@ int row_check(const struct cursor *cursor, uint64_t *bytes, struct error *error)
     body_reader_close(&reader);
     return rc;
 }
+
+static bool is_cut_run(const struct cursor *cursor)
+{
+    struct message_run run;
+    return cursor->database == DATABASE_MESSAGE && cursor->key.length == sizeof(uint64_t) &&
+           message_run_table_rest(cursor->content) == 0 &&
+           message_run_decode(cursor->content, &run) == 0 && run.records.length < run.records_bytes;
+}
+
+void row_count_faults(const struct cursor *cursor, uint64_t *faults)
+{
+    uint64_t bytes = 0;
+    *faults += is_cut_run(cursor) || row_check(cursor, &bytes, NULL) != 0;
+    if (cursor->database != DATABASE_CHUNK || cursor->key.length < sizeof(uint64_t))
+        return;
+    struct key first = key_of_chunk(get_key_u64(cursor->key.data), 0);
+    struct key second = key_of_chunk(get_key_u64(cursor->key.data), 1);
+    struct cursor run = {0};
+    if (slice_equal(cursor->key, key_slice(&second)) &&
+        cursor_open_at(cursor->transaction, DATABASE_MESSAGE, key_slice(&first), &run, NULL) == 0 &&
+        slice_equal(run.key, key_slice(&first)) && is_cut_run(&run) &&
+        row_check(&run, &bytes, NULL) == 0)
+        --*faults;
+    cursor_close(&run);
+}

@@ -14,4 +14,9 @@ int row_check_alone(enum database database, struct slice key, struct slice conte
  * topic lists. Adds about what that has read to *bytes. */
 int row_check(const struct cursor *cursor, uint64_t *bytes, struct error *error);
 
+/* Counts the records that fail row_check(), for a caller that visits all databases in order. A run
+ * that is cut into chunks counts as failed until its chunks are visited, and is decoded only then,
+ * so that they are read from the disk once. */
+void row_count_faults(const struct cursor *cursor, uint64_t *faults);
+
 #endif

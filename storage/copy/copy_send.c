@@ -88,8 +88,8 @@ static int send_record(struct sending *sending, const struct cursor *cursor, str
                    ? 0
                    : cursor_check(cursor, error);
     }
-    if (sending->decodes && row_check(cursor, &(uint64_t){0}, NULL) != 0)
-        sending->sent.unreadable++;
+    if (sending->decodes)
+        row_count_faults(cursor, &sending->sent.unreadable);
     if (database_replicated(cursor->database))
         state_hash_add(&sending->sent.hash, cursor->term);
     return copy_writer_add(&sending->writer, (uint8_t)cursor->database, cursor->key,
