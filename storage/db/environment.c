@@ -40,6 +40,7 @@ enum {
     /* How much of the file's end stays in the page cache, and how much is dropped at a time. */
     CACHED_BYTES = 128 * 1024 * 1024,
     DROP_BYTES = 8 * 1024 * 1024,
+    WRITE_BACK_BYTES = 512 * 1024,
     RESERVE_STEP_BYTES = 4 * 1024 * 1024, /* The reserve is filled up when it lacks so much. */
 };
 
@@ -205,7 +206,6 @@ static int map_locate(struct environment *environment, struct error *error)
 {
     MDB_txn *txn = NULL;
     MDB_cursor *cursor = NULL;
-    MDB_dbi names;
     MDB_val name;
     MDB_envinfo info;
     MDB_stat stat;
@@ -216,9 +216,9 @@ static int map_locate(struct environment *environment, struct error *error)
     if (rc == 0)
         rc = mdb_txn_begin(environment->env, NULL, MDB_RDONLY, &txn);
     if (rc == 0)
-        rc = mdb_dbi_open(txn, NULL, 0, &names);
+        rc = mdb_dbi_open(txn, NULL, 0, &environment->map.names);
     if (rc == 0)
-        rc = mdb_cursor_open(txn, names, &cursor);
+        rc = mdb_cursor_open(txn, environment->map.names, &cursor);
     if (rc == 0)
         rc = mdb_cursor_get(cursor, &name, &(MDB_val){0}, MDB_FIRST);
     if (rc == 0)
@@ -242,10 +242,12 @@ static int env_open(struct environment *environment, const char *directory,
         rc = mdb_env_set_maxreaders(environment->env, READERS_MAX);
     /* MDB_NOTLS lets a view move between threads. With MDB_NOMETASYNC a commit syncs its data pages
      * and the previous commit's meta page; a power cut may undo the newest commit as a whole. So
-     * each commit costs one disk flush instead of two, and makes the previous one durable. */
+     * each commit costs one disk flush instead of two, and makes the previous one durable.
+     * With MDB_NORDAHEAD a lookup reads only its pages; scans use read_ahead.h. */
     if (rc == 0)
         rc = mdb_env_open(environment->env, directory,
-                          options->unsynced ? MDB_NOTLS | MDB_NOSYNC : MDB_NOTLS | MDB_NOMETASYNC,
+                          MDB_NOTLS | MDB_NORDAHEAD |
+                              (options->unsynced ? MDB_NOSYNC : MDB_NOMETASYNC),
                           FILE_MODE);
     /* LMDB lets this descriptor survive exec(). A process that restarts in place would keep the
      * space of a store that it has deleted. */
@@ -373,6 +375,20 @@ void environment_drop_cache(struct environment *environment)
     /* This is only advice, so a failure does no harm. */
     (void)posix_fadvise(fd, (off_t)from, (off_t)(environment->dropped_bytes - from),
                         POSIX_FADV_DONTNEED);
+}
+
+int environment_write_back(struct environment *environment, struct error *error)
+{
+    mdb_filehandle_t fd;
+    struct stat file;
+    if (mdb_env_get_fd(environment->env, &fd) != 0 || fstat(fd, &file) != 0)
+        return 0;
+    for (off_t at = 0; at < file.st_size; at += WRITE_BACK_BYTES)
+        if (sync_file_range(fd, at, WRITE_BACK_BYTES,
+                            SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0)
+            return errno == ENOSYS || errno == EPERM ? 0
+                                                     : error_system(error, errno, "write data.mdb");
+    return 0;
 }
 
 static bool has_less_free(MDB_env *env, uint64_t bytes)

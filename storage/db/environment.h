@@ -1,6 +1,6 @@
 /* environment.h - the LMDB environment: one file with its databases and transactions.
  *
- * Only this module, pages.c and record.c use LMDB's types and codes. A process may open a directory only
+ * Only the modules of this directory use LMDB's types and codes. A process may open a directory only
  * once: a second environment would drop the first one's file locks.
  * Thread: there is one write transaction at a time, which begins and ends on one thread
  * (committer.h). Read transactions may be on any thread. One thread at a time uses a
@@ -44,6 +44,11 @@ int environment_space(struct environment *environment, struct store_space *ret_s
  * seldom read again. In a virtual machine, taking fresh memory costs several times as much as
  * writing to it. */
 void environment_drop_cache(struct environment *environment);
+
+/* Writes the file's dirty pages, a few at a time. The kernel would write those of unsynced commits
+ * all at once, and the log's next sync would wait behind them. Errors: ERR_IO, ERR_NO_SPACE, which
+ * a later sync does not report again. */
+int environment_write_back(struct environment *environment, struct error *error);
 
 /* Keeps the room of a commit allocated behind the file's end, so that the commit succeeds also if
  * another program has filled the disk. Does nothing if the disk is nearly full, or the file system

@@ -1,63 +1,23 @@
-/* The file of LMDB 0.9 (mdb.c). The newer of two meta pages has the roots of two trees: that of the
- * free pages, and the main one, whose records are the roots of the databases.
- *
- *     branch, leaf    header | offsets of the nodes | gap | nodes, up to the page's end
- *     node            header | key | in a leaf: the value, or the number of its overflow page
- *     overflow page   header | value, which goes on in the next pages */
 #include "storage/db/pages.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "storage/db/page_layout.h"
 #include "storage/db/schema.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-static_assert(MDB_VERSION_MAJOR == 0 && sizeof(size_t) == 8, "the layout of LMDB's pages");
-
-enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8 };
-enum { NODE_OVERFLOW = 1, NODE_DATABASE = 2 };
-enum { META_PAGES = 2, PAGE_BYTES_MIN = 4096, PAGE_BYTES_MAX = 32768, DEPTH_MAX = 32 };
 enum { PROGRESS_FIRST_MS = 2000, PROGRESS_EVERY_MS = 10000 };
 #define META_MAGIC 0xBEEFC0DEu
-
-struct page_header {
-    uint64_t number;
-    uint16_t unused;
-    uint16_t flags;
-    union {
-        struct {
-            uint16_t gap_start;
-            uint16_t gap_end;
-        };
-        uint32_t overflow_pages;
-    };
-};
-
-struct node_header {
-    uint32_t size; /* Of the value. In a branch, `size` and `flags` are the child's number. */
-    uint16_t flags;
-    uint16_t key_size;
-};
-
-struct tree {
-    uint32_t page_bytes; /* Only in the tree of free pages. */
-    uint16_t flags;
-    uint16_t depth;
-    uint64_t page_counts[3];
-    uint64_t records;
-    uint64_t root;
-};
 
 struct meta_page {
     struct page_header header;
@@ -69,18 +29,6 @@ struct meta_page {
     uint64_t last_page;
     uint64_t transaction;
 };
-
-static uint64_t number_at(const uint8_t *bytes)
-{
-    uint64_t number;
-    memcpy(&number, bytes, sizeof number);
-    return number;
-}
-
-static uint64_t overflow_pages(const struct page_map *map, uint64_t value_bytes)
-{
-    return (sizeof(struct page_header) + value_bytes - 1) / map->page_bytes + 1;
-}
 
 static bool overflow_is_sound(const struct page_map *map, const struct page_header *header,
                               uint64_t number, uint64_t value_bytes)
@@ -137,38 +85,6 @@ bool page_map_can_free(const struct page_map *map, struct slice value)
 }
 
 /* ---- Nodes ---- */
-
-struct node {
-    struct node_header header;
-    struct slice key;
-    const uint8_t *data;
-    size_t bytes; /* What it takes of the page. */
-};
-
-static int node_count(const struct page_header *page)
-{
-    return (page->gap_start - (int)sizeof *page) / 2;
-}
-
-/* Returns false if the node does not lie within the page. */
-static bool node_read(const struct page_header *page, size_t page_bytes, int index,
-                      struct node *ret)
-{
-    const uint8_t *bytes = (const uint8_t *)page;
-    size_t at = ((const uint16_t *)(page + 1))[index];
-    if (at < page->gap_start || at + sizeof ret->header > page_bytes)
-        return false;
-    memcpy(&ret->header, bytes + at, sizeof ret->header);
-    ret->bytes = sizeof ret->header + ret->header.key_size;
-    if (page->flags == PAGE_LEAF)
-        ret->bytes += ret->header.flags & NODE_OVERFLOW ? sizeof(uint64_t) : ret->header.size;
-    ret->bytes += ret->bytes % 2;
-    if (at + ret->bytes > page_bytes)
-        return false;
-    ret->key = slice_of(bytes + at + sizeof ret->header, ret->header.key_size);
-    ret->data = ret->key.data + ret->key.length;
-    return true;
-}
 
 static bool nodes_fill_page(const struct page_header *page, size_t page_bytes)
 {
@@ -383,9 +299,8 @@ static int walk_page(struct tree_walk *at, uint64_t number, unsigned height)
         struct node node;
         if (!node_read(page, page_bytes, index, &node))
             continue;
-        rc = branch
-                 ? walk_page(at, (uint64_t)node.header.flags << 32 | node.header.size, height - 1)
-                 : walk_record(at, page, index, &node);
+        rc = branch ? walk_page(at, node_child(&node), height - 1)
+                    : walk_record(at, page, index, &node);
     }
     free(page);
     return rc;

@@ -18,6 +18,7 @@ struct page_map {
     uint64_t bytes;
     uint32_t page_bytes;
     int file;
+    unsigned names; /* LMDB's handle of the list of databases. */
 };
 
 /* Sets `start` from any key that a read transaction has returned. */

@@ -7,6 +7,7 @@
 #include "base/hex.h"
 #include "storage/db/deferred.h"
 #include "storage/db/pages.h"
+#include "storage/db/read_ahead.h"
 #include "storage/db/state_hash.h"
 
 #include <assert.h>
@@ -75,6 +76,7 @@ static void note_urgency(struct transaction *transaction, enum database database
 static bool verify(struct transaction *transaction, enum database database, struct slice key,
                    MDB_val value, struct slice *ret_content, struct state_hash *ret_term)
 {
+    read_ahead(transaction, database, key, slice_of_val(value));
     bool has_check = value.mv_size >= RECORD_CHECK_SIZE;
     *ret_content = slice_of(value.mv_data, has_check ? value.mv_size - RECORD_CHECK_SIZE : 0);
     *ret_term = state_hash_term((uint8_t)database, key, *ret_content);

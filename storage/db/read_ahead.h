@@ -1,0 +1,17 @@
+/* read_ahead.h - asks the kernel for the pages that a scan will need.
+ *
+ * The kernel's own read-ahead is off: it follows the file, in which the pages of all databases are
+ * mixed, and it makes each lookup read up to megabytes. This one follows the B-tree. When a thread
+ * reads neighbouring records of a database from the disk, the next leaves and values in that
+ * direction are requested. It is only advice, and changes no result.
+ * Thread: any; each has its own state. */
+#ifndef POSTOFFICE_STORAGE_READ_AHEAD_H
+#define POSTOFFICE_STORAGE_READ_AHEAD_H
+
+#include "storage/db/environment.h"
+
+/* Call it for each record, before its value is read. */
+void read_ahead(const struct transaction *transaction, enum database database, struct slice key,
+                struct slice value);
+
+#endif

@@ -1,0 +1,205 @@
+/* What scans and lookups ask of the kernel, in a file whose databases are mixed and whose pages
+ * have been reused. The test stands in for the two system calls, so it needs no cold disk. */
+#include "tests/unit/storage/fixture.h"
+
+#include "storage/db/pages.h"
+#include "storage/db/record.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+
+enum { RECORDS = 4000, PAGE = 4096, PAGES = 1 << 16, COMMIT_EVERY = 100, LARGE = 50 * PAGE };
+
+static const struct {
+    enum database database;
+    size_t bytes;
+} tables[] = {{DATABASE_CHUNK, 4000}, {DATABASE_MESSAGE, 1000}, {DATABASE_DELIVERY, 300}};
+enum { TABLES = sizeof tables / sizeof *tables };
+
+static char directory[64];
+static struct environment *environment;
+static uint64_t random_state;
+static bool warm;
+static struct {
+    bool asked[PAGES];
+    bool read[PAGES];
+    uint32_t asked_count;
+    uint32_t read_count;
+    uint32_t waits; /* Pages that were read without having been requested. */
+} disk;
+
+int getrusage(__rusage_who_t who, struct rusage *usage)
+{
+    static long faults;
+    (void)who;
+    faults += !warm;
+    *usage = (struct rusage){.ru_majflt = faults};
+    return 0;
+}
+
+int posix_fadvise(int fd, off_t offset, off_t len, int advise)
+{
+    (void)fd;
+    for (off_t at = offset; advise == POSIX_FADV_WILLNEED && at < offset + len; at += PAGE) {
+        assert_true(at / PAGE < PAGES);
+        disk.asked_count += !disk.asked[at / PAGE];
+        disk.asked[at / PAGE] = true;
+    }
+    return 0;
+}
+
+static void put(struct transaction *transaction, enum database database, uint64_t number,
+                size_t bytes)
+{
+    static const uint8_t zeros[LARGE];
+    struct key key = key_of_u64(number);
+    assert_int_equal(
+        record_put(transaction, database, key_slice(&key), slice_of(zeros, bytes), NULL), 0);
+}
+
+static int fill(void **state)
+{
+    const struct environment_options options = {
+        .map_bytes = (uint64_t)PAGES * PAGE, .end = DATABASE_COUNT, .unsynced = true};
+    struct transaction transaction;
+    (void)state;
+    random_state = random_seed(20261231);
+    fixture_make_directory(directory);
+    assert_int_equal(environment_open(directory, &options, &environment, NULL), 0);
+    for (uint32_t first = 0; first < RECORDS; first += COMMIT_EVERY) {
+        assert_int_equal(transaction_begin(environment, true, &transaction, NULL), 0);
+        for (uint32_t number = first; number < first + COMMIT_EVERY; number++)
+            for (int i = 0; i < TABLES; i++) {
+                put(&transaction, tables[i].database, number, tables[i].bytes);
+                put(&transaction, tables[i].database, random_below(&random_state, number + 1),
+                    tables[i].bytes);
+            }
+        put(&transaction, DATABASE_AUDIT, 0, LARGE);
+        assert_int_equal(transaction_commit(&transaction, NULL), 0);
+    }
+    return 0;
+}
+
+static int remove_all(void **state)
+{
+    (void)state;
+    environment_close(environment);
+    fixture_remove_directory(directory);
+    return 0;
+}
+
+static void get(struct transaction *transaction, enum database database, uint64_t number)
+{
+    struct key key = key_of_u64(number);
+    struct slice value = {0};
+    assert_int_equal(record_get(transaction, database, key_slice(&key), &value, NULL), 0);
+    uint64_t page = ((uintptr_t)value.data - transaction->map->start) / PAGE;
+    if (page >= PAGES || disk.read[page])
+        return;
+    disk.read[page] = true;
+    disk.read_count++;
+    disk.waits += !disk.asked[page];
+}
+
+static void begin(struct transaction *transaction, bool write)
+{
+    memset(&disk, 0, sizeof disk);
+    assert_int_equal(transaction_begin(environment, write, transaction, NULL), 0);
+}
+
+/* Like the node's scans, it takes a new transaction now and then. */
+static void scan(enum database database, bool rising, uint32_t stride_max)
+{
+    struct transaction transaction;
+    begin(&transaction, false);
+    get(&transaction, database, RECORDS / 2); /* Ends the previous scan. */
+    for (uint32_t i = 0; i < RECORDS; i += 1 + random_below(&random_state, stride_max)) {
+        get(&transaction, database, rising ? i : RECORDS - 1 - i);
+        if (random_below(&random_state, 20) == 0) {
+            transaction_abort(&transaction);
+            assert_int_equal(transaction_begin(environment, false, &transaction, NULL), 0);
+        }
+    }
+    transaction_abort(&transaction);
+}
+
+static void test_a_scan_requests_its_pages_and_few_others(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2 * TABLES; i++) {
+        scan(tables[i % TABLES].database, i < TABLES, 1);
+        assert_in_range(disk.waits, 0, disk.read_count / 20);
+        assert_in_range(disk.asked_count, 0, disk.read_count * 5 / 4);
+    }
+}
+
+static void test_a_scan_that_skips_records_seldom_waits(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2 * TABLES; i++) {
+        scan(tables[i % TABLES].database, i < TABLES, 8);
+        assert_in_range(disk.waits, 0, disk.read_count / 20);
+    }
+}
+
+static void test_deleting_in_order_requests_what_reading_does(void **state)
+{
+    struct transaction transaction;
+    (void)state;
+    for (int i = 0; i < TABLES; i++) {
+        scan(tables[i].database, true, 1);
+        uint32_t pages = disk.read_count;
+        begin(&transaction, true);
+        for (uint32_t number = 0; number < RECORDS; number++) {
+            struct key key = key_of_u64(number);
+            assert_int_equal(record_delete(&transaction, tables[i].database, key_slice(&key), NULL),
+                             0);
+        }
+        transaction_abort(&transaction);
+        assert_in_range(disk.asked_count, pages * 9 / 10, pages * 5 / 4);
+    }
+}
+
+static void test_lookups_request_next_to_nothing(void **state)
+{
+    struct transaction transaction;
+    (void)state;
+    begin(&transaction, false);
+    for (int i = 0; i < 1000; i++)
+        get(&transaction, tables[i % TABLES].database, random_below(&random_state, RECORDS));
+    transaction_abort(&transaction);
+    assert_in_range(disk.asked_count, 0, disk.read_count / 5);
+}
+
+static void test_a_large_value_is_requested_whole(void **state)
+{
+    struct transaction transaction;
+    (void)state;
+    begin(&transaction, false);
+    get(&transaction, DATABASE_AUDIT, 0);
+    transaction_abort(&transaction);
+    assert_int_equal(disk.asked_count, LARGE / PAGE + 1);
+}
+
+static void test_a_cached_file_gets_no_requests(void **state)
+{
+    (void)state;
+    warm = true;
+    for (int i = 0; i < 3; i++)
+        scan(DATABASE_CHUNK, true, 1);
+    warm = false;
+    assert_int_equal(disk.asked_count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_scan_requests_its_pages_and_few_others),
+        cmocka_unit_test(test_a_scan_that_skips_records_seldom_waits),
+        cmocka_unit_test(test_deleting_in_order_requests_what_reading_does),
+        cmocka_unit_test(test_lookups_request_next_to_nothing),
+        cmocka_unit_test(test_a_large_value_is_requested_whole),
+        cmocka_unit_test(test_a_cached_file_gets_no_requests),
+    };
+    return cmocka_run_group_tests(tests, fill, remove_all);
+}
