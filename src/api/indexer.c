@@ -21,6 +21,7 @@
 enum {
     REST_MS = 500,
     SWEEP_EVERY_MS = 5000,
+    WRITE_BACK_EVERY_MS = 5000,
     /* After an error: disk problems rarely go away sooner. */
     ERROR_REST_MS = 30 * 1000,
 };
@@ -32,7 +33,9 @@ struct indexer {
     uint64_t free_bytes_min;
     uint64_t applied_index; /* Indexed up to this log entry. */
     uint64_t swept_ms;
-    bool sweeps; /* The last sweep was not complete. */
+    uint64_t written_ms;
+    uint64_t written_upto; /* The last indexed message at that time. */
+    bool sweeps;           /* The last sweep was not complete. */
     pthread_t thread;
     pthread_mutex_t mutex; /* Guards `ending`. */
     pthread_cond_t changed;
@@ -72,6 +75,17 @@ static bool disk_has_room(const struct indexer *indexer)
             watermarks_has_space(&space, free_bytes, indexer->free_bytes_min));
 }
 
+static int write_back(struct indexer *indexer, struct error *error)
+{
+    uint64_t upto = index_upto(indexer->index);
+    if (upto == indexer->written_upto || clock_ms() < indexer->written_ms + WRITE_BACK_EVERY_MS)
+        return 0;
+    int rc = index_write_back(indexer->index, error);
+    indexer->written_upto = upto;
+    indexer->written_ms = clock_ms();
+    return rc;
+}
+
 /* Does one step. Returns how long to rest afterwards. */
 static uint64_t work(struct indexer *indexer)
 {
@@ -92,13 +106,16 @@ static uint64_t work(struct indexer *indexer)
         rc = index_sweep(indexer->index, indexer->store, &sweeps, &error);
         indexer->sweeps = sweeps;
     }
+    uint64_t worked_ms = clock_ms() - began_ms;
+    if (rc == 0)
+        rc = write_back(indexer, &error);
     if (rc != 0) {
         LOG_WARN("index",
                  "cannot update the search index; searches are slower until it works again",
                  FIELD_TEXT("error", error.text));
         return rc == ERR_CORRUPT ? REST_MS : ERROR_REST_MS;
     }
-    return more || sweeps ? clock_ms() - began_ms : REST_MS;
+    return more || sweeps ? worked_ms : REST_MS;
 }
 
 static void *indexer_main(void *argument)

@@ -2,6 +2,8 @@
  * been taken. */
 #include "storage/query/search_stream.h"
 
+#include "storage/query/term_walk.h"
+
 #include <assert.h>
 
 /* ---- One stream ---- */
@@ -155,6 +157,8 @@ static int kind_step(struct stream *stream, uint64_t before, struct error *error
         return seek_below(stream, before, &stream->number, error);
     case STREAM_OPEN:
         return open_step(stream, before);
+    case STREAM_PARTS:
+        return term_walk_step(stream, false, before, error);
     case STREAM_TERM:
         return term_step(stream, before, error);
     }
@@ -271,6 +275,8 @@ static int step_up(struct stream *stream, uint64_t after, struct error *error)
         rc = ids_above(stream, after);
     else if (stream->kind == STREAM_BODIES)
         rc = bodies_above(stream, after, error);
+    else if (stream->kind == STREAM_PARTS)
+        rc = term_walk_step(stream, true, after, error);
     else
         rc = runs_above(stream, after, error);
     if (rc == ERR_END || stream->number > stream->ceiling)
@@ -339,6 +345,8 @@ static void stream_close(struct stream *stream)
 {
     cursor_close(&stream->cursor);
     body_reader_close(&stream->bodies);
+    if (stream->walk != NULL)
+        term_walk_close(stream->walk);
 }
 
 static void drop_top(struct streams *streams)
@@ -374,7 +382,7 @@ int streams_add(struct streams *streams, struct transaction *transaction, struct
     else if (kept->kind != STREAM_OPEN && kept->kind != STREAM_IDS)
         rc = cursor_open(transaction, database, &kept->cursor, error);
     /* It also meets records of other prefixes. Damage in the index must fail the search. */
-    kept->cursor.lenient = kept->kind != STREAM_TERM;
+    kept->cursor.lenient = database != INDEX_TERM;
     if (rc == 0)
         rc = stream_step(streams, kept, from, error);
     if (rc != 0 || kept->number == 0) {

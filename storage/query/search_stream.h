@@ -21,8 +21,11 @@ enum stream_kind {
     STREAM_LOG,     /* Positions of a topic; the prefix names it. */
     STREAM_NUMBERS, /* Keys that consist of the prefix and the number. */
     STREAM_OPEN,    /* A publisher's open positions. */
-    STREAM_TERM,    /* Runs of the index; the prefix is the term. */
+    STREAM_PARTS,   /* A term in the index (term_walk.h). */
+    STREAM_TERM,    /* Its runs in one part and topic, which the prefix names. */
 };
+
+struct term_walk;
 
 struct stream {
     enum stream_kind kind;
@@ -41,6 +44,7 @@ struct stream {
     const struct progress *progress;
     const uint64_t *ids; /* Descending. */
     size_t id_count;
+    struct term_walk *walk;
 };
 
 /* Merged streams: a heap with the next number on top. */
@@ -52,8 +56,8 @@ struct streams {
 };
 
 /* Adds a stream that begins after `from`, unless it is empty. The caller sets its members from
- * `kind` to `prefix`, `progress` for STREAM_OPEN, and `ids` for STREAM_IDS. The transaction is the store's or the
- * index's. */
+ * `kind` to `prefix`, `progress` for STREAM_OPEN, `ids` for STREAM_IDS, and `walk` for
+ * STREAM_PARTS. The transaction is the store's or the index's. */
 int streams_add(struct streams *streams, struct transaction *transaction, struct arena *arena,
                 const struct stream *stream, enum database database, uint64_t from,
                 struct error *error);

@@ -88,7 +88,20 @@ static int environment_try(struct index *index, uint64_t map_bytes, struct error
                                           .first = INDEX_DATABASE_FIRST,
                                           .end = INDEX_DATABASE_END,
                                           .unsynced = true};
-    return environment_open(index->directory, &options, &index->environment, error);
+    struct transaction transaction = {0};
+    struct index_state state;
+    int rc = environment_open(index->directory, &options, &index->environment, error);
+    if (rc != 0)
+        return rc;
+    rc = transaction_begin(index->environment, false, &transaction, error);
+    if (rc == 0)
+        rc = index_state_get(&transaction, &state, error);
+    transaction_abort(&transaction);
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        return 0;
+    environment_close(index->environment);
+    index->environment = NULL;
+    return rc;
 }
 
 int index_open(const char *directory, uint64_t map_bytes, struct index **ret_index,
@@ -97,6 +110,8 @@ int index_open(const char *directory, uint64_t map_bytes, struct index **ret_ind
     struct index *index = memory_new_zeroed(1, sizeof *index);
     char boot[STATE_SIZE];
     index->directory = memory_text(directory);
+    index->small = TERM_LEVEL_SMALL;
+    index->large = TERM_LEVEL_LARGE;
     read_file("/proc/sys/kernel/random/boot_id", boot);
     if (!files_usable(directory, boot))
         remove_files(directory);
@@ -123,7 +138,7 @@ void index_close(struct index *index)
         return;
     int rc = environment_sync(index->environment, NULL);
     environment_close(index->environment);
-    if (rc == 0)
+    if (rc == 0 && !index->write_failed)
         write_state(index->directory, STATE_CLOSED, NULL);
     encoder_close(&index->scratch);
     term_batch_close(&index->fed);
@@ -143,6 +158,17 @@ void index_distrust(const struct index *index)
 {
     if (index != NULL)
         index_distrust_directory(index->directory);
+}
+
+int index_write_back(struct index *index, struct error *error)
+{
+    int rc = environment_write_back(index->environment, error);
+    if (rc != 0) {
+        index->write_failed = true;
+        index_distrust(index);
+        index_damaged(index);
+    }
+    return rc;
 }
 
 void index_damaged(struct index *index)
@@ -192,7 +218,7 @@ int index_state_put(struct index *index, struct transaction *transaction,
 int index_view_begin(struct index *index, struct index_view *ret_view, struct error *error)
 {
     struct index_state state = {0};
-    *ret_view = (struct index_view){.upto = 0};
+    *ret_view = (struct index_view){.levels = {index->small, index->large}};
     if (!atomic_load(&index->trusted))
         return 0;
     int rc = transaction_begin(index->environment, false, &ret_view->transaction, error);

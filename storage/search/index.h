@@ -11,8 +11,8 @@
  * node: it is outside the state hash and is never copied.
  *
  * Its commits are not synced, because it can be rebuilt. It is discarded when it is opened after a
- * crash of the machine (DIR/state names the boot, or says that it was closed). The next step
- * discards it if it has another format, belongs to another cluster, is ahead of the store, was
+ * crash of the machine (DIR/state names the boot, or says that it was closed), or has another
+ * format. The next step discards it if it belongs to another cluster, is ahead of the store, was
  * found damaged, or lacks a field that a topic with messages now names. It is then rebuilt in the
  * background.
  *
@@ -50,6 +50,9 @@ int index_step(struct index *index, struct store *store, bool *ret_more, struct 
 /* Examines the next rows, and removes those whose messages are gone. *ret_more says that the sweep
  * lags behind the new rows and should run again soon. */
 int index_sweep(struct index *index, struct store *store, bool *ret_more, struct error *error);
+
+/* Writes the index to the disk in small pieces. After an error it is rebuilt. */
+int index_write_back(struct index *index, struct error *error);
 
 /* Reports that a search has found a damaged record. Thread: any. */
 void index_damaged(struct index *index);

@@ -10,7 +10,7 @@
 
 #include <stdatomic.h>
 
-enum { INDEX_FORMAT = 1 };
+enum { INDEX_FORMAT = 2 };
 
 struct index_state {
     uint8_t cluster_id[16];
@@ -38,6 +38,9 @@ void known_topics_close(struct known_topics *topics);
 struct index {
     struct environment *environment;
     char *directory;
+    struct term_level small; /* Tests shrink the parts. */
+    struct term_level large;
+    bool write_failed;
     atomic_bool damaged;
     atomic_bool trusted; /* It was compared with this store. */
     _Atomic uint64_t upto;
@@ -59,10 +62,15 @@ int index_state_get(struct transaction *transaction, struct index_state *ret_sta
 int index_state_put(struct index *index, struct transaction *transaction,
                     const struct index_state *state, struct error *error);
 
+/* Moves at most so many rows from small parts to large ones that end at or before `upto`. */
+int index_merge(struct index *index, struct transaction *transaction, uint64_t upto, uint64_t rows,
+                struct error *error);
+
 /* The index as one search sees it. */
 struct index_view {
     struct transaction transaction;
     uint64_t upto; /* Last indexed message; 0: none. */
+    struct term_level levels[2];
 };
 /* Begins a view. An index that is not trusted yet appears empty. */
 int index_view_begin(struct index *index, struct index_view *ret_view, struct error *error);

@@ -8,6 +8,9 @@
 
 #include <stdlib.h>
 
+/* The rows that are merged for each new one, so that merging keeps ahead, but has no bursts. */
+enum { MERGED_EACH = 2 };
+
 /* ---- Checking the index against the store ---- */
 
 static int check_state(struct index_batch *batch, struct transaction *transaction,
@@ -113,10 +116,10 @@ static int entry_order(const void *a, const void *b)
 {
     const struct term_entry *left = a;
     const struct term_entry *right = b;
-    if (left->topic_id != right->topic_id)
-        return left->topic_id < right->topic_id ? -1 : 1;
     if (left->hash != right->hash)
         return left->hash < right->hash ? -1 : 1;
+    if (left->topic_id != right->topic_id)
+        return left->topic_id < right->topic_id ? -1 : 1;
     return left->id < right->id ? -1 : left->id > right->id;
 }
 
@@ -131,20 +134,35 @@ static uint32_t sort_entries(struct term_entry *entries, uint32_t count)
     return kept;
 }
 
-static int put_entries(struct index *index, struct transaction *transaction,
-                       const struct term_entry *entries, uint32_t count, struct error *error)
+static int put_part(struct index *index, struct transaction *transaction, uint64_t part,
+                    const struct term_entry *entries, uint32_t count, struct error *error)
 {
     int rc = 0;
     while (rc == 0 && count > 0) {
         uint32_t fit = term_run_fit(entries, count);
-        struct key key = term_key(entries->topic_id, entries->hash);
-        key_u64(&key, entries->id);
+        struct key key =
+            term_key((struct term_row){part, entries->hash, entries->topic_id, entries->id});
         term_run_encode(&index->scratch, entries, fit);
         rc = record_insert(transaction, INDEX_TERM, key_slice(&key), encoder_slice(&index->scratch),
                            error);
         entries += fit;
         count -= fit;
         index->unswept++;
+    }
+    return rc;
+}
+
+/* The entries are in the order of their ids. */
+static int put_entries(struct index *index, struct transaction *transaction,
+                       struct term_entry *entries, uint32_t count, struct error *error)
+{
+    int rc = 0;
+    for (uint32_t begin = 0, end = 0; rc == 0 && begin < count; begin = end) {
+        uint64_t part = term_part(index->small, entries[begin].id);
+        while (end < count && term_part(index->small, entries[end].id) == part)
+            end++;
+        rc = put_part(index, transaction, part, entries + begin,
+                      sort_entries(entries + begin, end - begin), error);
     }
     return rc;
 }
@@ -179,9 +197,12 @@ static int write_batch(struct index *index, struct index_batch *batch, struct er
         batch->state.upto = 0;
         batch->count = 0;
     }
-    batch->count = sort_entries(batch->entries, batch->count);
+    uint64_t rows_before = index->unswept;
     if (rc == 0)
         rc = put_entries(index, &transaction, batch->entries, batch->count, error);
+    if (rc == 0)
+        rc = index_merge(index, &transaction, batch->state.upto,
+                         MERGED_EACH * (index->unswept - rows_before), error);
     if (rc == 0)
         rc = put_fields(&transaction, encoder_slice(&batch->field_lists), error);
     if (rc == 0)

@@ -11,9 +11,10 @@ enum {
     RUNS_EACH = 2,
     /* The limit of one sweep: some milliseconds, during which its view pins pages. */
     SWEEP_LOOKS = 2048,
+    TOPICS_SEEN = 256,
 };
 
-/* Caches whether the last topic exists. */
+/* Caches whether a topic exists. */
 struct topic_seen {
     uint32_t id;
     bool there;
@@ -74,16 +75,18 @@ static int next_message(struct view *view, uint32_t topic_id, uint64_t from, uin
 }
 
 /* Sets *ret_stale if none of the run's messages exists any more. */
-static int check(struct view *view, const struct cursor *cursor, struct topic_seen *seen,
+static int check(struct view *view, const struct cursor *cursor, struct topic_seen *topics,
                  uint32_t *looks, bool *ret_stale, struct error *error)
 {
     struct term_run run;
-    int rc = cursor->key.length == 20
-                 ? term_run_decode(get_key_u64(cursor->key.data + 12), cursor->content, &run)
-                 : ERR_CORRUPT;
+    struct term_row row = {0};
+    int rc = term_row_read(cursor, &row, error);
+    if (rc == 0)
+        rc = term_run_decode(row.first_id, cursor->content, &run);
     if (rc != 0)
         return record_error(error, rc, INDEX_TERM, cursor->key);
-    uint32_t topic_id = get_key_u32(cursor->key.data);
+    uint32_t topic_id = row.topic_id;
+    struct topic_seen *seen = &topics[topic_id % TOPICS_SEEN];
     ++*looks;
     rc = see_topic(view, topic_id, seen, error);
     *ret_stale = !seen->whole;
@@ -105,14 +108,14 @@ static int sweep(struct index *index, struct view *view, struct transaction *tra
                  struct error *error)
 {
     struct cursor cursor = {0};
-    struct topic_seen seen = {0};
+    struct topic_seen topics[TOPICS_SEEN] = {0};
     uint32_t looks = 0;
     uint32_t runs = 0;
     bool stale = false;
     bool from_begin = index->sweep_from.length == 0;
     int rc = cursor_open_at(transaction, INDEX_TERM, key_slice(&index->sweep_from), &cursor, error);
     for (; rc == 0 && looks < SWEEP_LOOKS; runs++) {
-        rc = check(view, &cursor, &seen, &looks, &stale, error);
+        rc = check(view, &cursor, topics, &looks, &stale, error);
         if (rc == 0 && stale)
             rc = cursor_delete(&cursor, error);
         if (rc == 0)

@@ -1,84 +1,123 @@
 /* Chooses the query's most selective term, and adds its streams. The number of a term's messages is
- * estimated from its newest runs: a rare term has few runs, or wide ones.
+ * estimated from how far back its newest ones reach.
  *
  * A field helps only in topics that index it. In other topics all messages are candidates, and the
  * estimate counts them. */
 #include "search_internal.h"
 
-/* An estimate reads at most so many runs. */
-enum { ESTIMATE_RUNS = 3 };
+#include "storage/query/term_walk.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+/* An estimate reads at most so many ids. */
+enum { ESTIMATE_IDS = 1024 };
 
 static const struct slice none = {0};
 
+/* ---- Topics ---- */
+
+/* The scope's topics that index a term, and the others. Both are ascending. */
+struct split_scope {
+    struct search_scope indexed;
+    struct search_scope others;
+};
+
+static int id_order(const void *a, const void *b)
+{
+    uint32_t left = *(const uint32_t *)a;
+    uint32_t right = *(const uint32_t *)b;
+    return left < right ? -1 : left > right;
+}
+
+static int split_scope(struct search *search, const struct search_scope *scope,
+                       const struct search_choice *choice, struct split_scope *ret,
+                       struct error *error)
+{
+    uint32_t *topics = arena_take(&search->arena, (scope->count + 1) * sizeof *topics);
+    uint32_t indexed = 0;
+    uint32_t others = 0;
+    for (uint32_t i = 0; i < scope->count; i++) {
+        bool has = true;
+        int rc = choice->pointer.length == 0 ? 0
+                                             : index_has_field(search->index, scope->topics[i],
+                                                               choice->pointer, &has, error);
+        if (rc != 0)
+            return rc;
+        topics[has ? indexed++ : scope->count - ++others] = scope->topics[i];
+    }
+    qsort(topics, indexed, sizeof *topics, id_order);
+    qsort(topics + indexed, others, sizeof *topics, id_order);
+    *ret = (struct split_scope){{.topics = topics, .count = indexed},
+                                {.topics = topics + indexed, .count = others}};
+    return 0;
+}
+
+/* Adds a stream for the small parts, and one for the large ones. `range` has floor and ceiling. */
+static int add_levels(struct search *search, struct streams *streams, struct stream range,
+                      struct search_scope scope, uint64_t hash, uint64_t from, struct error *error)
+{
+    struct index_view *index = search->index;
+    int rc = 0;
+    range.kind = STREAM_PARTS;
+    for (size_t i = 0;
+         rc == 0 && scope.count > 0 && i < sizeof index->levels / sizeof *index->levels; i++) {
+        range.walk = arena_take(&search->arena, sizeof *range.walk);
+        *range.walk = (struct term_walk){.level = index->levels[i],
+                                         .hash = hash,
+                                         .topics = scope.topics,
+                                         .topic_count = scope.count};
+        rc = streams_add(streams, &index->transaction, &search->arena, &range, INDEX_TERM, from,
+                         error);
+    }
+    return rc;
+}
+
 /* ---- Estimating ---- */
 
-/* Adds an estimate of the topic's messages with the term to *estimate. */
-static int estimate_term(struct search *search, uint32_t topic_id, uint64_t hash, double *estimate,
-                         struct error *error)
+static int estimate_term(struct search *search, struct search_scope scope,
+                         struct search_choice *choice, struct error *error)
 {
-    struct cursor cursor = {0};
-    struct key prefix = term_key(topic_id, hash);
-    struct key end = prefix;
+    struct streams streams = {0};
     uint64_t upto = search->index->upto;
-    uint64_t count = 0;
-    uint64_t first = 0;
-    uint32_t runs = 0;
-    key_u64(&end, UINT64_MAX);
-    int rc = cursor_open(&search->index->transaction, INDEX_TERM, &cursor, error);
+    uint32_t count = 0;
+    int rc = add_levels(search, &streams, (struct stream){.ceiling = upto}, scope, choice->hash,
+                        UINT64_MAX, error);
+    for (; rc == 0 && streams_top(&streams) != NULL && count < ESTIMATE_IDS; count++)
+        rc = streams_step(&streams, error);
+    const struct stream *next = streams_top(&streams);
+    choice->estimate =
+        next == NULL || rc != 0 ? count : count * (double)upto / (double)(upto - next->number);
+    streams_close(&streams);
+    return rc;
+}
+
+static int estimate(struct search *search, const struct search_scope *scope,
+                    struct search_choice *choice, struct error *error)
+{
+    struct split_scope split = {0};
+    int rc = split_scope(search, scope, choice, &split, error);
     if (rc == 0)
-        rc = cursor_seek_back(&cursor, key_slice(&end), error);
-    while (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) && runs < ESTIMATE_RUNS) {
-        struct term_run run;
-        first = get_key_u64(cursor.key.data + prefix.length);
-        rc = term_run_decode(first, cursor.content, &run);
-        if (rc != 0) {
-            record_error(error, rc, INDEX_TERM, cursor.key);
-            break;
-        }
-        count += run.count;
-        runs++;
-        rc = cursor_previous(&cursor, error);
+        rc = estimate_term(search, split.indexed, choice, error);
+    for (uint32_t i = 0; rc == 0 && i < split.others.count; i++) {
+        struct arena scratch = {0};
+        struct topic topic;
+        rc = view_topic(search->view, split.others.topics[i], &scratch, &topic, error);
+        if (rc == 0)
+            choice->estimate += (double)(topic.messages - topic.gone + topic.scheduled);
+        arena_close(&scratch);
     }
-    cursor_close(&cursor);
-    *estimate += runs < ESTIMATE_RUNS ? (double)count
-                                      : (double)count * (double)upto / (double)(upto - first + 1);
-    return rc == ERR_END ? 0 : rc;
-}
-
-static int is_indexed_in(struct search *search, uint32_t topic_id,
-                         const struct search_choice *choice, bool *ret_indexed, struct error *error)
-{
-    *ret_indexed = true;
-    return choice->pointer.length == 0
-               ? 0
-               : index_has_field(search->index, topic_id, choice->pointer, ret_indexed, error);
-}
-
-static int estimate_topic(struct search *search, uint32_t topic_id, struct search_choice *choice,
-                          struct error *error)
-{
-    struct arena scratch = {0};
-    struct topic topic;
-    bool leads;
-    int rc = is_indexed_in(search, topic_id, choice, &leads, error);
-    if (rc == 0 && leads)
-        return estimate_term(search, topic_id, choice->hash, &choice->estimate, error);
-    if (rc == 0)
-        rc = view_topic(search->view, topic_id, &scratch, &topic, error);
-    if (rc == 0)
-        choice->estimate += (double)(topic.messages - topic.gone + topic.scheduled);
-    arena_close(&scratch);
     return rc;
 }
 
 static int consider(struct search *search, const struct search_scope *scope,
                     struct search_choice candidate, struct search_choice *best, struct error *error)
 {
-    int rc = 0;
+    const struct message_query *query = search->query;
+    bool alone = isinf(best->estimate) && query->term_count + (query->key.length > 0) == 1;
+    int rc = alone ? 0 : estimate(search, scope, &candidate, error);
     candidate.found = true;
-    candidate.estimate = 0;
-    for (uint32_t i = 0; rc == 0 && i < scope->count && candidate.estimate < best->estimate; i++)
-        rc = estimate_topic(search, scope->topics[i], &candidate, error);
     if (rc == 0 && candidate.estimate < best->estimate)
         *best = candidate;
     return rc;
@@ -105,31 +144,31 @@ int search_choose_term(struct search *search, const struct search_scope *scope,
 
 /* ---- Adding streams ---- */
 
-int search_add_term(struct search *search, uint32_t topic_id, uint64_t hash, struct error *error)
+static int add_term(struct search *search, struct search_scope scope, uint64_t hash,
+                    struct error *error)
 {
-    return search_add(search, STREAM_TERM, INDEX_TERM, term_key(topic_id, hash), 0,
-                      search->index->upto, error);
+    const struct stream range = {.floor = search->first_id,
+                                 .ceiling = MIN(search->last_id, search->index->upto)};
+    return add_levels(search, &search->streams, range, scope, hash, search_from(search->query),
+                      error);
 }
 
-/* Adds all messages of a topic up to the last indexed id. */
-static int add_all(struct search *search, uint32_t topic_id, struct error *error)
+int search_add_later(struct search *search, const uint32_t *topics, uint32_t count,
+                     struct error *error)
 {
-    int rc = search_add(search, STREAM_LOG, DATABASE_LOG, key_of_u32(topic_id), 0,
-                        search->index->upto, error);
-    return rc == 0 ? search_add_term(search, topic_id, term_hash(SEARCH_LATER, none, none), error)
-                   : rc;
+    return add_term(search, (struct search_scope){.topics = topics, .count = count},
+                    term_hash(SEARCH_LATER, none, none), error);
 }
 
 int search_add_choice(struct search *search, const struct search_scope *scope,
                       const struct search_choice *choice, struct error *error)
 {
-    int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < scope->count; i++) {
-        bool leads;
-        rc = is_indexed_in(search, scope->topics[i], choice, &leads, error);
-        if (rc == 0)
-            rc = leads ? search_add_term(search, scope->topics[i], choice->hash, error)
-                       : add_all(search, scope->topics[i], error);
-    }
-    return rc;
+    struct split_scope split = {0};
+    int rc = split_scope(search, scope, choice, &split, error);
+    if (rc == 0)
+        rc = add_term(search, split.indexed, choice->hash, error);
+    for (uint32_t i = 0; rc == 0 && i < split.others.count; i++)
+        rc = search_add(search, STREAM_LOG, DATABASE_LOG, key_of_u32(split.others.topics[i]), 0,
+                        search->index->upto, error);
+    return rc == 0 ? search_add_later(search, split.others.topics, split.others.count, error) : rc;
 }

@@ -76,6 +76,8 @@ struct search_scope {
     uint32_t count;
     bool too_many;
 };
+/* Returns the id after which the page begins. */
+uint64_t search_from(const struct message_query *query);
 /* Adds a stream of ids from floor to ceiling, within the search's own range. */
 int search_add(struct search *search, enum stream_kind kind, enum database database,
                struct key prefix, uint64_t floor, uint64_t ceiling, struct error *error);
@@ -85,7 +87,7 @@ int search_add(struct search *search, enum stream_kind kind, enum database datab
 /* A term of the index that every match has. */
 struct search_choice {
     bool found;
-    double estimate; /* Estimated number of messages. */
+    double estimate; /* Estimated number of messages; INFINITY: nothing else is known. */
     uint64_t hash;
     struct slice pointer; /* For fields, which not every topic indexes. */
 };
@@ -95,8 +97,9 @@ int search_choose_term(struct search *search, const struct search_scope *scope,
 /* Adds streams with all candidates among the indexed messages. */
 int search_add_choice(struct search *search, const struct search_scope *scope,
                       const struct search_choice *choice, struct error *error);
-/* Adds the index entries of one term of one topic. */
-int search_add_term(struct search *search, uint32_t topic_id, uint64_t hash, struct error *error);
+/* Adds the indexed messages that were scheduled. The topics are ascending, and borrowed. */
+int search_add_later(struct search *search, const uint32_t *topics, uint32_t count,
+                     struct error *error);
 
 /* ---- search_settled.c ---- */
 

@@ -1,7 +1,7 @@
 /* Chooses the streams that a search reads. Together they hold every message that can match.
  *
  *     condition                streams
- *     a term of the index      its runs in each topic; after `upto` the recent terms, or else the
+ *     a term of the index      its runs in each part; after `upto` the recent terms, or else the
  *                              streams of the other conditions
  *     a state with an index    `exs` and the open positions of each publisher
  *     an error                 `exc` of each publisher
@@ -20,6 +20,7 @@
 #include "storage/tables/blocked.h"
 #include "storage/tables/recent_terms.h"
 
+#include <math.h>
 #include <sys/param.h>
 
 static int scope_find(struct search *search, struct search_scope *scope, struct error *error)
@@ -45,8 +46,7 @@ static int scope_find(struct search *search, struct search_scope *scope, struct 
 
 static const struct key no_prefix = {.length = 0};
 
-/* Returns the id after which the page begins. */
-static uint64_t stream_from(const struct message_query *query)
+uint64_t search_from(const struct message_query *query)
 {
     return query->cursor.id == 0 && !query->oldest_first ? UINT64_MAX : query->cursor.id;
 }
@@ -58,10 +58,8 @@ int search_add(struct search *search, enum stream_kind kind, enum database datab
                             .prefix = prefix,
                             .floor = floor > search->first_id ? floor : search->first_id,
                             .ceiling = ceiling < search->last_id ? ceiling : search->last_id};
-    struct transaction *transaction =
-        kind == STREAM_TERM ? &search->index->transaction : &search->view->transaction;
-    return streams_add(&search->streams, transaction, &search->arena, &stream, database,
-                       stream_from(search->query), error);
+    return streams_add(&search->streams, &search->view->transaction, &search->arena, &stream,
+                       database, search_from(search->query), error);
 }
 
 static int add_scheduled(struct search *search, const struct search_scope *scope,
@@ -78,12 +76,11 @@ static int add_scheduled(struct search *search, const struct search_scope *scope
  * those of all topics. */
 static int add_released(struct search *search, struct error *error)
 {
-    static const struct slice none = {0};
     uint64_t floor = 0;
     int rc = 0;
     if (search->topic_id != 0 && search->index->upto > 0) {
         floor = search->index->upto + 1;
-        rc = search_add_term(search, search->topic_id, term_hash(SEARCH_LATER, none, none), error);
+        rc = search_add_later(search, &search->topic_id, 1, error);
     }
     return rc == 0 ? search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix, floor,
                                 UINT64_MAX, error)
@@ -111,7 +108,7 @@ static int add_open(struct search *search, const struct progress *progress, stru
                             .ceiling = search->last_id,
                             .progress = progress};
     return streams_add(&search->streams, &search->view->transaction, &search->arena, &stream,
-                       DATABASE_PROGRESS, stream_from(search->query), error);
+                       DATABASE_PROGRESS, search_from(search->query), error);
 }
 
 /* Adds the deliveries in these indexed states, and open retries, which are not indexed. */
@@ -284,7 +281,7 @@ static int add_recent(struct search *search, const struct search_scope *scope, u
                                   .id_count = found.count};
     search->last_id = MIN(search->last_id, found.after_id);
     return streams_add(&search->streams, NULL, &search->arena, &stream, DATABASE_MESSAGE,
-                       stream_from(search->query), error);
+                       search_from(search->query), error);
 }
 
 /* A state or an error may lead to fewer of these messages than the term does. */
@@ -311,7 +308,7 @@ int search_plan(struct search *search, struct error *error)
 {
     struct search_scope scope;
     struct search_choice choice = {.estimate = has_index(search->query) ? (double)in_states(search)
-                                                                        : 1e300};
+                                                                        : INFINITY};
     int rc = scope_find(search, &scope, error);
     if (rc == 0 && search->index->upto > 0 && !scope.too_many)
         rc = search_choose_term(search, &scope, &choice, error);

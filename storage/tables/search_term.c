@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 enum { ITEM_SIZE = 4, HEADER_SIZE = 2 };
+enum { PART_SHIFT = 16, HASH_AT = 6, TOPIC_AT = 14, FIRST_ID_AT = 18, TERM_KEY_SIZE = 26 };
 
 uint64_t term_hash(enum search_term_kind kind, struct slice name, struct slice value)
 {
@@ -73,20 +74,50 @@ uint32_t term_entries(const struct message *message, const struct term_fields *f
     return count;
 }
 
-/* ---- Runs ---- */
+/* ---- Parts ---- */
 
-struct key term_key(uint32_t topic_id, uint64_t hash)
+struct key term_prefix(struct term_row row)
 {
-    struct key key = key_of_u32(topic_id);
-    key_u64(&key, hash);
+    struct key key = key_of_u64(row.part << PART_SHIFT);
+    key.length = HASH_AT;
+    key_u64(&key, row.hash);
+    key_u32(&key, row.topic_id);
     return key;
 }
+
+struct key term_key(struct term_row row)
+{
+    struct key key = term_prefix(row);
+    key_u64(&key, row.first_id);
+    return key;
+}
+
+int term_row_read(const struct cursor *cursor, struct term_row *ret_row, struct error *error)
+{
+    const uint8_t *key = cursor->key.data;
+    if (cursor->key.length != TERM_KEY_SIZE)
+        return record_error(error, ERR_CORRUPT, INDEX_TERM, cursor->key);
+    *ret_row = (struct term_row){.part = get_key_u64(key) >> PART_SHIFT,
+                                 .hash = get_key_u64(key + HASH_AT),
+                                 .topic_id = get_key_u32(key + TOPIC_AT),
+                                 .first_id = get_key_u64(key + FIRST_ID_AT)};
+    return 0;
+}
+
+int term_row_seek(struct cursor *cursor, struct term_row *row, struct error *error)
+{
+    struct key key = term_key(*row);
+    int rc = cursor_seek(cursor, key_slice(&key), error);
+    return rc == 0 ? term_row_read(cursor, row, error) : rc;
+}
+
+/* ---- Runs ---- */
 
 uint32_t term_run_fit(const struct term_entry *entries, uint32_t count)
 {
     uint32_t fit = 1;
     while (fit < count && fit < RUN_TERM_MAX && entries[fit].topic_id == entries[0].topic_id &&
-           entries[fit].hash == entries[0].hash && entries[fit].id - entries[0].id <= UINT32_MAX)
+           entries[fit].hash == entries[0].hash)
         fit++;
     return fit;
 }

@@ -4,16 +4,19 @@
  * The index stores a term as a hash of 64 bits. A collision gives needless candidates but never a
  * wrong answer, because each candidate is examined.
  *
- *     term  topic u32, hash u64, first id u64     run of ids
- *     run   count u16 | offset u32 [count]        from the first id
+ *     term  part u48, hash u64, topic u32, first id u64     run of ids
+ *     run   count u16 | offset u32 [count]                  from the first id
  *
+ * A part holds the terms of one range of ids. New terms go to the newest small part, so that they
+ * touch few pages however large the index is. Small parts are later merged into large ones, so that
+ * a search visits few parts.
  * Thread: any. */
 #ifndef POSTOFFICE_STORAGE_SEARCH_TERM_H
 #define POSTOFFICE_STORAGE_SEARCH_TERM_H
 
 #include "base/bounds.h"
 #include "base/json_pointer.h"
-#include "storage/db/schema.h"
+#include "storage/db/record.h"
 #include "storage/model/results.h"
 
 uint64_t term_hash(enum search_term_kind kind, struct slice name, struct slice value);
@@ -47,13 +50,42 @@ enum {
 uint32_t term_entries(const struct message *message, const struct term_fields *fields,
                       struct arena *arena, struct term_entry *entries);
 
+/* ---- Parts ---- */
+
+/* The parts of one size. Each covers 2^bits ids. */
+struct term_level {
+    uint64_t first_part;
+    uint32_t bits;
+};
+#define TERM_LEVEL_SMALL ((struct term_level){.first_part = 1, .bits = 15})
+#define TERM_LEVEL_LARGE ((struct term_level){.first_part = UINT64_C(1) << 47, .bits = 20})
+
+static inline uint64_t term_part(struct term_level level, uint64_t id)
+{
+    return level.first_part + (id >> level.bits);
+}
+
+/* The fields of a row's key. */
+struct term_row {
+    uint64_t part;
+    uint64_t hash;
+    uint32_t topic_id;
+    uint64_t first_id;
+};
+/* Returns the key without its first id. */
+struct key term_prefix(struct term_row row);
+struct key term_key(struct term_row row);
+/* Reads the key under a cursor. Errors: ERR_CORRUPT. */
+int term_row_read(const struct cursor *cursor, struct term_row *ret_row, struct error *error);
+/* Moves to the first row at or after *row, and reads its key. Errors: ERR_END, ERR_CORRUPT. */
+int term_row_seek(struct cursor *cursor, struct term_row *row, struct error *error);
+
 /* ---- Runs ---- */
 
-/* A run is verified as a whole when it is read. */
-enum { RUN_TERM_MAX = 1024 };
+/* A run fits into a leaf. Without overflow pages, LMDB drops a tree without reading its leaves. */
+enum { RUN_TERM_MAX = 480 };
 
-struct key term_key(uint32_t topic_id, uint64_t hash);
-/* Returns how many of the sorted entries fit into one run. */
+/* Returns how many of the sorted entries of one part fit into one run. */
 uint32_t term_run_fit(const struct term_entry *entries, uint32_t count);
 void term_run_encode(struct encoder *out, const struct term_entry *entries, uint32_t count);
 

@@ -53,6 +53,8 @@ static void index_open_here(struct world *world)
 {
     struct error error = {0};
     expect_ok(index_open(world->index_directory, FIXTURE_MAP_BYTES, &world->index, &error), &error);
+    world->index->small.bits = 4; /* So that a short history has many parts, and merges them. */
+    world->index->large.bits = 8;
 }
 
 static void make_topic(struct world *world, uint32_t place)
@@ -777,6 +779,43 @@ static void test_the_index_stays_as_small_as_what_is_kept(void **state)
     world_close(&world);
 }
 
+static uint32_t small_parts(struct world *world)
+{
+    struct transaction transaction;
+    struct cursor cursor;
+    struct term_row row = {0};
+    uint32_t count = 0;
+    assert_int_equal(transaction_begin(world->index->environment, false, &transaction, NULL), 0);
+    assert_int_equal(cursor_open(&transaction, INDEX_TERM, &cursor, NULL), 0);
+    for (; term_row_seek(&cursor, &row, NULL) == 0 && row.part < world->index->large.first_part;
+         count++)
+        row = (struct term_row){.part = row.part + 1};
+    cursor_close(&cursor);
+    transaction_abort(&transaction);
+    return count;
+}
+
+/* A step frees each page that it changes, and later steps reuse those. */
+static void test_a_step_changes_few_pages_of_a_large_index(void **state)
+{
+    struct world world;
+    struct store_space space;
+    (void)state;
+    world_open(&world, random_seed(11));
+    world.index->small.bits = 9;
+    world.index->large.bits = 12;
+    for (int i = 0; i < 200; i++) {
+        publish_unique(&world, world.topics[2], 1 + below(&world, 500), 0);
+        fixture_commit(&world.fixture);
+        step(&world);
+        assert_int_equal(environment_space(world.index->environment, &space, NULL), 0);
+        assert_in_range(space.reusable_bytes / (uint64_t)sysconf(_SC_PAGESIZE), 0, 200);
+        assert_in_range(small_parts(&world), 0, 8 + 8 / 2 + 1);
+    }
+    assert_int_equal(term_rows(&world), index_upto(world.index));
+    world_close(&world);
+}
+
 /* An index that has seen more than this store has, or another cluster. */
 static void test_the_index_of_another_store_is_left(void **state)
 {
@@ -816,6 +855,7 @@ int main(void)
         cmocka_unit_test(test_a_page_fits_into_memory),
         cmocka_unit_test(test_rows_of_what_has_gone_are_swept),
         cmocka_unit_test(test_the_index_stays_as_small_as_what_is_kept),
+        cmocka_unit_test(test_a_step_changes_few_pages_of_a_large_index),
         cmocka_unit_test(test_the_index_of_another_store_is_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
