@@ -1,5 +1,5 @@
 /* Chooses the query's most selective term, and adds its streams. The number of a term's messages is
- * estimated from how far back its newest ones reach.
+ * estimated from how far back its newest ones reach, compared with its oldest one.
  *
  * A field helps only in topics that index it. In other topics all messages are candidates, and the
  * estimate counts them. */
@@ -80,15 +80,21 @@ static int estimate_term(struct search *search, struct search_scope scope,
                          struct search_choice *choice, struct error *error)
 {
     struct streams streams = {0};
+    struct streams oldest = {.rising = true};
     uint64_t upto = search->index->upto;
+    const struct stream all = {.ceiling = upto};
     uint32_t count = 0;
-    int rc = add_levels(search, &streams, (struct stream){.ceiling = upto}, scope, choice->hash,
-                        UINT64_MAX, error);
+    int rc = add_levels(search, &streams, all, scope, choice->hash, UINT64_MAX, error);
     for (; rc == 0 && streams_top(&streams) != NULL && count < ESTIMATE_IDS; count++)
         rc = streams_step(&streams, error);
     const struct stream *next = streams_top(&streams);
-    choice->estimate =
-        next == NULL || rc != 0 ? count : count * (double)upto / (double)(upto - next->number);
+    if (rc == 0 && next != NULL)
+        rc = add_levels(search, &oldest, all, scope, choice->hash, 0, error);
+    const struct stream *first = streams_top(&oldest);
+    choice->estimate = count;
+    if (rc == 0 && next != NULL && first != NULL)
+        choice->estimate *= (double)(upto - first->number + 1) / (double)(upto - next->number);
+    streams_close(&oldest);
     streams_close(&streams);
     return rc;
 }

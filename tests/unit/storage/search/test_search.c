@@ -816,6 +816,42 @@ static void test_a_step_changes_few_pages_of_a_large_index(void **state)
     world_close(&world);
 }
 
+/* Every second message is of the kind "even". */
+static void publish_job(struct world *world, const char *job, uint32_t count)
+{
+    size_t begun = command_messages_begin(&world->entry, world->now_ms, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct encoder attributes = {0};
+        attribute_encode(&attributes, slice_text("job"), slice_text(job));
+        attribute_encode(&attributes, slice_text("kind"), slice_text(i % 2 ? "odd" : "even"));
+        struct message message = {.topic_id = world->topics[2],
+                                  .payload = slice_text("1"),
+                                  .attributes = encoder_slice(&attributes)};
+        message_encode(&world->entry, &message);
+        encoder_close(&attributes);
+    }
+    command_end(&world->entry, begun);
+    apply(world);
+    fixture_commit(&world->fixture);
+    step(world);
+}
+
+static void test_a_term_of_only_the_newest_messages_counts_as_rare(void **state)
+{
+    struct world world;
+    struct search_term terms[] = {{SEARCH_ATTRIBUTE, slice_text("job"), slice_text("new")},
+                                  {SEARCH_ATTRIBUTE, slice_text("kind"), slice_text("even")}};
+    (void)state;
+    world_open(&world, random_seed(12));
+    world.index->small.bits = 9;
+    world.index->large.bits = 12;
+    for (int i = 0; i < 12; i++)
+        publish_job(&world, i < 10 ? "old" : "new", 520 + below(&world, 100));
+    assert_int_equal(looks_of(&world, (struct message_query){.terms = terms, .term_count = 2}),
+                     looks_of(&world, (struct message_query){.terms = terms, .term_count = 1}));
+    world_close(&world);
+}
+
 /* An index that has seen more than this store has, or another cluster. */
 static void test_the_index_of_another_store_is_left(void **state)
 {
@@ -856,6 +892,7 @@ int main(void)
         cmocka_unit_test(test_rows_of_what_has_gone_are_swept),
         cmocka_unit_test(test_the_index_stays_as_small_as_what_is_kept),
         cmocka_unit_test(test_a_step_changes_few_pages_of_a_large_index),
+        cmocka_unit_test(test_a_term_of_only_the_newest_messages_counts_as_rare),
         cmocka_unit_test(test_the_index_of_another_store_is_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
