@@ -594,3 +594,34 @@ def test_ids_of_an_inbox_outlast_the_upgrade(new_node):
     wait_until(lambda: level(node) == NEWEST_LEVEL, "the level rises")
     assert [post_as("a", each) for each in ("old", "held")] == [(200, True)] * 2
     assert [post_as(each, "new") for each in "ab"] == [(200, False)] * 2
+
+
+@needs_released
+def test_searches_stay_exact_across_upgrades_and_downgrades(new_node):
+    def expect_exact():
+        for key, ids in published.items():
+            for order, expected in (("oldest", ids), ("newest", ids[::-1])):
+                found = node.get(f"/api/messages?key={key}&order={order}").json()["data"]
+                assert [each["id"] for each in found] == expected
+
+    def is_indexed():
+        line = f"postoffice_indexed_message_id {published['b'][-1]}"
+        return line.encode() in node.get("/metrics").body.splitlines()
+
+    released = f"{FOLDER}/{VERSIONS[-1]}/postoffice"
+    published = {"a": [], "b": []}
+    node = new_node(start=False)
+    node.binary = released
+    node.start()
+    wait_until(lambda: level(node) == LEVELS[VERSIONS[-1]], "it has its level")
+    node.topic("postoffice.hold-level")
+    node.topic()
+    for binary in (released, BINARY, released, BINARY):
+        assert node.stop() == 0
+        node.binary = binary
+        node.start()
+        expect_exact()
+        for key in "abab":
+            published[key].append(node.publish_keyed(1, key))
+        wait_until(is_indexed, "the index has all messages")
+        expect_exact()
