@@ -378,7 +378,7 @@ def test_what_is_not_a_terminal_gets_all(shared, shown):
         assert name in done.stdout
         assert done.stdout.splitlines()[0].split()[-2:] == ["LAST", "ERROR"]
         done = run_program("publisher", "show", publisher, f"--url={shared.url}", env=env)
-    assert ["topic", name] in [line.split() for line in done.stdout.splitlines()]
+        assert f"topic                  {name}\n" in done.stdout
 
 
 def test_targets_can_be_told_apart(shared, name):

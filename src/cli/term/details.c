@@ -56,6 +56,12 @@ static void escape_name(struct encoder *out, const char *name)
     terminal_escape(out, slice_text(name));
 }
 
+/* Scripts may cut at a column, so a long name that is newer than they are must not move it. */
+static bool sticks_out(const char *name)
+{
+    return !terminal_is_output() && strcmp(name, "ca_certificate_expires_at") == 0;
+}
+
 static void measure(void *context, const char *name, const json_t *value)
 {
     size_t *widest = context;
@@ -63,7 +69,7 @@ static void measure(void *context, const char *name, const json_t *value)
     (void)value;
     escape_name(&shown, name);
     size_t columns = terminal_text_width(encoder_slice(&shown));
-    if (columns > *widest && columns <= NAME_COLUMNS_MAX)
+    if (columns > *widest && columns <= NAME_COLUMNS_MAX && !sticks_out(name))
         *widest = columns;
     encoder_close(&shown);
 }
@@ -101,6 +107,8 @@ static void print_member(void *context, const char *name, const json_t *value)
     enum value_kind kind = kind_of(name);
     escape_name(&shown, name);
     size_t width = terminal_text_width(encoder_slice(&shown));
+    if (sticks_out(name) && width + GAP > indent)
+        indent = width + GAP;
     bool narrow = columns < indent + VALUE_COLUMNS_MIN;
     printf("%s%.*s%s", terminal_colour_on(COLOUR_FAINT), (int)shown.length, encoder_text(&shown),
            terminal_colour_off(COLOUR_FAINT));
