@@ -74,10 +74,24 @@ static const json_t *rows_of(const json_t *index, const struct definition *entry
     return json_object_get(index, keys[key]);
 }
 
+/* Customers choose their names freely, so those must not hide one of the operator's publishers. */
+static bool means_own_publisher(const struct matcher *matcher, const struct definition *entry)
+{
+    for (unsigned key = KEY_TARGET; key < KEYS; key++) {
+        const json_t *row = json_array_get(rows_of(matcher->present, entry, key), 0);
+        if (row != NULL && !definition_is_named_in_topic(row) &&
+            table_get(&matcher->unclaimed, definition_id(row)) != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Takes the first of these publishers that is free, or of former ones the latest. */
 static void claim(struct matcher *matcher, struct definition *entry, const json_t *index,
                   unsigned key)
 {
+    if (key == KEY_NAME_IN_TOPIC && means_own_publisher(matcher, entry))
+        return;
     const json_t *rows = rows_of(index, entry, key);
     size_t count = json_array_size(rows);
     for (size_t i = 0; i < count && entry->shown == NULL; i++) {

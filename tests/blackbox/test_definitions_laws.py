@@ -142,6 +142,19 @@ def test_a_file_without_of_customer_moves_the_publisher_and_keeps_the_option(nod
     assert publishers(node) == {1: moved}
 
 
+@pytest.mark.parametrize("path", ["own", "moved"])
+def test_a_customers_name_does_not_hide_the_publisher_with_the_entrys_target(node, tmp_path, path):
+    node.post("/api/publishers", entry("theirs", name="crm", of_customer="yes"))
+    node.post("/api/publishers", entry("own"))
+    expected = publishers(node)
+    wanted = entry(path, name="crm")
+    if path == "moved":
+        wanted["moved_from"] = expected[2]["target"]
+    good(apply(node, tmp_path, {"publishers": [wanted]}))
+    expected[2].update(name="crm", target=wanted["target"])
+    assert publishers(node) == expected
+
+
 def test_the_leader_retries_only_the_refused_entries_once_the_conflict_is_gone(new_node, tmp_path):
     entries = [entry("a"), entry("b", topic="late"), entry("c", topic="later")]
     wanted = {"topics": [{"name": "orders"}], "publishers": entries}
