@@ -399,31 +399,31 @@ def test_a_change_is_told_briefly(node):
     told = [
         (
             ["topic", "create", "orders", "--origin-host=x"],
-            "topic orders is created\n  with origin_host x\n"
+            "topic orders is created\n  with origin_host = x\n"
             "  `postoffice publisher create --topic orders --target URL' delivers the topic's "
             "messages to a URL",
         ),
         (
             ["topic", "change", "orders", "--indexed-field=/a", "--retention-seconds=60"],
-            "topic orders is changed: indexed_fields /a, retention_seconds 60",
+            "topic orders now has indexed_fields = /a, retention_seconds = 60",
         ),
         (
             ["publisher", "create", "-t", "orders", "--target", target, "--ordering=key",
              "--max-attempts=100", "--bearer-token=hidden", f"--secret=whsec_{'A' * 32}"],
-            f"publisher 1 is created: orders to {target}\n"
-            "  with ordering key, secret ***, bearer_token ***\n"
+            f"publisher 1 is created to deliver the topic orders to {target}\n"
+            "  with ordering = key, secret = ***, bearer_token = ***\n"
             "  `postoffice publisher test 1' sends a test request to the target",
         ),
         (
             ["publisher", "change", "1", "--max-in-flight=3", "--filter="],
-            "publisher 1 is changed: max_in_flight 3, filter -",
+            "publisher 1 now has max_in_flight = 3, filter = -",
         ),
         (
             ["publisher", "change", "1", f"--secret=whsec_{'B' * 32}"],
-            "publisher 1 is changed: secret ***",
+            "publisher 1 now has secret = ***",
         ),
         (["publisher", "pause", "1"], "publisher 1 is paused; 0 messages are waiting"),
-        (["publisher", "resume", "1"], "publisher 1 is resumed: its state is active"),
+        (["publisher", "resume", "1"], "publisher 1 is resumed, and its state is now active"),
     ]
     for arguments, line in told:
         assert run_on_terminal(*arguments, url, columns=200) == (0, f"{line}\n")

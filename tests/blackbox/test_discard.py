@@ -223,7 +223,7 @@ def test_discard_of_many_shows_their_number_first(node):
     discard = ("publisher", "discard", "1", url)
     code, text = run_on_terminal(*discard, answer="n")
     assert (code, text.splitlines()[1:2]) == (
-        1, ["5 undelivered messages of publisher 1 match"],
+        1, ["5 undelivered messages of publisher 1 would be discarded"],
     )
     assert node.publisher_state(1)["discarded"] == 0
     code, _ = run_on_terminal(*discard, "--to", "2", answer="y")

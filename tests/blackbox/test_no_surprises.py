@@ -70,12 +70,12 @@ def test_a_terminal_asks_before_a_replay_or_a_removal(node, receiver):
     node.wait_backlog(1)
     told = on_terminal(node, "replay", "start", "1", answer="n")
     assert f"Send 3 messages (1 dead, 2 delivered) again to {receiver.url}" in told
-    assert "no such messages" in on_terminal(node, "replay", "start", "1", "--key=a", answer="y")
+    assert "no messages match" in on_terminal(node, "replay", "start", "1", "--key=a", answer="y")
     assert node.get("/api/replays").json()["data"] == []
     assert "replay 1 has started" in on_terminal(node, "replay", "start", "1", answer="y")
     assert "replay 1 is done: 2 delivered, 1 dead\n" in on_terminal(node, "replay", "watch", "1")
     told = on_terminal(node, "cluster", "remove", "1", answer="n")
-    assert "Remove node 1" in told and "nothing was removed" in told
+    assert "Node 1 at" in told and "Remove the node" in told and "nothing was removed" in told
 
 
 def settle(node, receiver, **options):

@@ -96,7 +96,7 @@ def test_commands_take_a_name_wherever_they_take_an_id(node, receiver):
         assert good(by_id) == good(by_name)
         assert "no publisher has" in run_at(node, *command.replace("@", "cr").split()).stderr
     tested = on_terminal(node, "publisher", "test", "crm")
-    assert re.fullmatch(r"200 from 127.0.0.1:\d+ in \d+ ms.*\n", tested)
+    assert re.fullmatch(r"127.0.0.1:\d+ returned the status 200 in \d+ ms.*\n", tested)
     assert re.search(r"2 +crm +orders +127.0.0.1", on_terminal(node, "publisher", "list"))
     assert "crm" not in good(run_at(node, "publisher", "list"))
     for each in ("message discard 1 -p crm-2", "message request 1 -p crm", "publisher delete crm"):
@@ -138,10 +138,10 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
     crm.behaviour = ok
     good(run_at(node, "publisher", "pause", f"--host={hosts[2]}"))
     told = on_terminal(node, "replay", "start", f"--host={hosts[2]}", answer="y")
-    assert f"Send 10 messages (10 dead) again to {hosts[2]}, by 10 publishers?" in told
+    assert f"Send 10 dead messages again to {hosts[2]}, by 10 publishers?" in told
     running = "/api/replays?state=running"
     wait_until(lambda: all(one["matched"] for one in node.get(running).json()["data"]), "queued")
-    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("0 were sent") == 10
+    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("sending 0 of") == 10
     good(run_at(node, "publisher", "resume", f"--host={hosts[2]}"))
     good(run_at(node, "replay", "start", f"--host={hosts[2]}", "--state=dead"))
     crm.wait_requests(20)
@@ -161,7 +161,7 @@ def test_a_terminal_gets_names_and_the_manuals_words_and_a_pipe_neither(node, ne
         assert re.search(r"1 \(crm\)|crm:dead", shown) and "given up" not in shown, shown
         assert "crm" not in good(run_at(node, *command.split()))
     for command in ("status", "explain 1"):
-        assert "(no address)" in on_terminal(node, *command.split(), columns=400)
+        assert '"no address"' in on_terminal(node, *command.split(), columns=400)
         assert "was given up" in good(run_at(node, *command.split()))
     assert "--publisher crm'" in on_terminal(node, "status")
 
@@ -189,12 +189,24 @@ def test_the_hint_for_a_pause_resumes_no_publisher_with_another_reason(node, rec
     node.publish(1)
     wait_until(lambda: [one["publishers"] for one in listed(node)["hosts"]] == [2] * 4, "4 groups")
     status = on_terminal(node, "status", columns=400)
-    for reason, hint in re.findall(r": paused(?: \((.*)\))?\. .*\n +\(`postoffice (.*)'\)", status):
+    pattern = r"is paused\.(?: The reason for the pause is \"(.*)\")?.*\n +\(`postoffice (.*)'\)"
+    for reason, hint in re.findall(pattern, status):
         before = paused()
         good(run_at(node, *shlex.split(hint)))
         assert before - paused() <= {reason}
     assert paused() == {"it's"}
     assert "earlier pause: it's" in on_terminal(node, "publisher", "pause", "3", "--reason=deploy")
+
+
+def test_a_terminal_repeats_a_reason_as_it_was_written(node):
+    reason = "target answered, see publisher errors 1 first"
+    for name in ("a", "b"):
+        create(node, name, name)
+        good(run_at(node, "publisher", "pause", name, f"--reason={reason}"))
+    node.publish(1)
+    wait_until(lambda: [one["publishers"] for one in listed(node)["hosts"]] == [2], "one group")
+    for command in ("status", "explain 1"):
+        assert on_terminal(node, *command.split(), columns=400).count(reason) == 2
 
 
 def test_a_replay_that_a_cancel_cannot_stop_says_so_before_it_asks(node):

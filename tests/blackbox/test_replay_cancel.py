@@ -64,7 +64,7 @@ def test_a_replay_is_counted_at_once_and_a_cancel_leaves_all_as_it_was(node, rec
         receiver.behaviour = lambda _: Reply(400, after_seconds=seconds)
     assert replay(node)["matched"] == node.publisher_state(1)["backlog"] == COUNT
     wait_until(lambda: obstacle in ("paused", "down") or replayed(receiver), "it has tried")
-    assert "replay 2 is cancelled: 0 were sent" in on_terminal(node, "replay", "cancel", "2")
+    assert "replay 2 is cancelled after sending 0 of" in on_terminal(node, "replay", "cancel", "2")
     if obstacle == "paused":
         node.kill()
         node.start().post("/api/publishers/1/resume")
@@ -103,8 +103,8 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
     replay(node)
     said = on_terminal(node, "replay", "cancel", "2")
     node.wait_backlog(1, 30)
-    assert ("cancelled: 0 were sent" if queued else "done: 0 delivered") in said
-    assert ("5 messages will not be sent again, unless" in said) == bool(queued)
+    assert ("cancelled after sending 0 of" if queued else "done: 0 delivered") in said
+    assert ("5 messages of the replay will not be sent again. Cancelling" in said) == bool(queued)
     warning = "30 discarded messages went back into the backlog"
     assert warning in said and "postoffice publisher pause 1" in said
     assert warning in on_terminal(node, "replay", "watch", "2")

@@ -6,16 +6,16 @@ import { load } from './source.mjs'
 
 const root = new URL('../..', import.meta.url).pathname
 const read = (path) => readFileSync(root + path, 'utf8')
-const table = JSON.parse(read('ui/src/words/wording.json'))
+const { phrases: table, causes } = JSON.parse(read('ui/src/words/wording.json'))
 const { reworded } = await load('words/wording.ts')
 
 test('the node still says each phrase', () => {
     const source = ['http/json', 'http/routes', 'http/rules', 'src/api']
         .flatMap((folder) => readdirSync(root + folder).map((name) => read(`${folder}/${name}`)))
         .join('')
-        .replace(/"\s+"/g, '')
+        .replace(/"[\s\\]+"/g, '')
     // A status or a full stop is added when the text is printed.
-    assert.deepEqual(Object.keys(table).filter((phrase) => !source.includes(phrase.replace(/[\d.]$/, ''))), [])
+    assert.deepEqual(Object.keys({ ...table, ...causes }).filter((phrase) => !source.includes(phrase.replace(/[\d.]$/, ''))), [])
 })
 
 test('no phrase hides another, and rewording twice changes nothing more', () => {

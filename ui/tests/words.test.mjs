@@ -347,7 +347,7 @@ test('attempts are counted as people say it', async () => {
         )
     const words = { 1: 'first', 11: '11th', 21: '21st', 22: '22nd', 23: '23rd', 100: '100th' }
     for (const [attempts, word] of Object.entries(words)) {
-        assert.equal(says(Number(attempts)), `Delivered at the ${word} attempt.`)
+        assert.equal(says(Number(attempts)), `The message was delivered at the ${word} attempt.`)
     }
 })
 
@@ -355,7 +355,7 @@ test('a failed attempt of a cancelled replay is not named as the one that delive
     const { settled } = await load('words/explained.ts')
     const history = [{ number: 1, class: null }, { number: 2, class: 'http_5xx' }]
     const delivery = { state: 'delivered', attempts: 2, processed_at: old, replay: 1, history }
-    assert.equal(settled(delivery, { received_at: old }), 'Delivered. A later replay failed, and was cancelled.')
+    assert.equal(settled(delivery, { received_at: old }), 'The message was delivered. A later replay failed, and was cancelled.')
 })
 
 test('a publisher ends by itself or with its topic', async () => {
@@ -439,12 +439,12 @@ test('each node has its part, and the others go on without it', async () => {
     const says = (cluster) => clusterSentence(cluster, now, local)
     const three = of(member(1), member(2), member(3), member(4, learns))
     assert.equal(says(three), 'Node 1 is the leader. All 3 nodes are up. The cluster keeps working if one node fails.')
-    assert.equal(withoutIt(three, 3), 'Nodes 1 and 2 remain in the cluster. If one of them fails, the cluster stops.')
-    assert.equal(withoutIt(three, 4), 'Nodes 1, 2 and 3 remain in the cluster. The cluster keeps working if one of them fails.')
+    assert.equal(withoutIt(three, 3), 'Nodes 1 and 2 remain in the cluster. If one of the remaining nodes fails, the cluster stops.')
+    assert.equal(withoutIt(three, 4), 'Nodes 1, 2 and 3 remain in the cluster. The cluster keeps working if one more node fails.')
     assert.match(withoutIt(of(member(1), member(2)), 2), /^Node 1 remains in the cluster. If that node fails/)
     const gone = { state: 'unreachable' }
     assert.match(withoutIt(of(member(1), member(2), member(3, gone)), 2), /too few of them are up: bring one back first/)
-    assert.equal(withoutIt(of(member(1), member(2), member(3, gone)), 3), 'Nodes 1 and 2 remain in the cluster. If one of them fails, the cluster stops.')
+    assert.equal(withoutIt(of(member(1), member(2), member(3, gone)), 3), 'Nodes 1 and 2 remain in the cluster. If one of the remaining nodes fails, the cluster stops.')
 
     const word = (more, led = true) => partOf(member(2, more), led).word
     assert.deepEqual(
@@ -482,7 +482,7 @@ test('a publisher’s page begins with what is the matter', async () => {
     const pause = { state: 'paused', diagnosis: diagnosis('paused', { detail: 'CRM' }) }
     const paused = says({ ...pause, paused_by: 'maria', backlog: 3 })
     assert.equal(paused.title, 'Paused by maria since 17:05:58')
-    assert.equal(paused.text, 'The reason is “CRM”. 3 messages are waiting until delivery is resumed.')
+    assert.equal(paused.text, 'The reason for the pause is “CRM”. 3 messages are waiting until delivery is resumed.')
     assert.match(says({ ...pause, paused_by: 'anonymous' }).title, /^Paused since/)
     assert.equal(says({ ...pause, paused_by: null }).title, 'So it is')
     // An older leader gives no diagnosis.

@@ -54,7 +54,7 @@ void outcome_members(const json_t *names, const json_t *data, struct encoder *ou
     const char *between = "";
     json_object_foreach((json_t *)names, name, value)
     {
-        encoder_print(out, "%s%s ", between, name);
+        encoder_print(out, "%s%s = ", between, name);
         const json_t *member = json_object_get(data, name);
         /* The node repeats a new secret in its answer. Who has just given it needs no copy. */
         if (strcmp(name, "secret") == 0 && json_is_string(member))

@@ -111,7 +111,7 @@ static void report_problem(const json_t *problem, const struct invocation *invoc
     if (detail_text == NULL)
         detail_text = "the response has no error message";
     if (json_array_size(errors) == 0 || !repeats_error(detail_text, json_array_get(errors, 0))) {
-        add_translated(&printed, detail_text, invocation);
+        add_translated(&printed, wording_of(detail_text), invocation);
         print_line("", encoder_text(&printed), "");
     }
     json_array_foreach(errors, i, error)

@@ -181,7 +181,9 @@ static void print_subject(struct encoder *out, const char *subject, const char *
 static void print_value(struct encoder *out, const json_t *value)
 {
     char *text = json_tree_text(value);
-    if (text != NULL)
+    if (json_is_null(value) && terminal_is_output())
+        encoder_print(out, "(not set)");
+    else if (text != NULL)
         terminal_escape_json(out, slice_text(text));
     free(text);
 }
@@ -192,9 +194,9 @@ static void print_options(struct encoder *out, const struct change *change)
     json_t *from;
     json_object_foreach(change->from, name, from)
     {
-        encoder_print(out, "    %s: ", name);
+        encoder_print(out, terminal_is_output() ? "    %s changes from " : "    %s: ", name);
         print_value(out, from);
-        encoder_print(out, " -> ");
+        encoder_print(out, terminal_is_output() ? " to " : " -> ");
         print_value(out, json_object_get(change->to, name));
         encoder_print(out, "\n");
     }
@@ -227,7 +229,7 @@ static void print_plan(const struct plan *plan)
         if (change->loses != NULL)
             encoder_print(&out, "    lost with it: %s\n", change->loses);
         if (change->refusal != NULL && terminal_is_output())
-            encoder_print(&out, "    This change is not possible, and will be left out.\n");
+            encoder_print(&out, "    The change above is not possible, so it will be skipped.\n");
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");
@@ -317,9 +319,11 @@ static int report_refusals(const struct plan *plan, const json_t *refusals,
         const struct answer answer = {.status = (long)json_count_of(refusal, "status"),
                                       .json = json_object_get(refusal, "problem")};
         struct encoder line = {0};
+        if (terminal_is_output())
+            encoder_print(&line, "cannot apply the change for ");
         print_subject(&line, json_text_of(refusal, "subject"),
                       json_string_value(json_object_get(refusal, "name")));
-        encoder_print(&line, answer.status == 0 ? ": " : ":");
+        encoder_print(&line, answer.status != 0 ? ":" : terminal_is_output() ? "\n  " : ": ");
         if (answer.status == 0)
             print_text(&line, json_text_of(answer.json, "detail"));
         fprintf(stderr, "postoffice: %s\n", encoder_text(&line));

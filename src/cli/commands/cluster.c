@@ -95,11 +95,11 @@ static bool confirm_removal(const struct invocation *invocation)
     json_array_foreach(all, i, member)
     {
         if (json_count_of(member, "id") == id)
-            agreed =
-                outcome_confirm("Remove node %lld (%s, %s)? That leaves %zu of %zu members, and "
-                                "the node must join again to become a member.",
-                                id, json_text_of(member, "raft"), json_text_of(member, "state"),
-                                json_array_size(all) - 1, json_array_size(all));
+            agreed = outcome_confirm(
+                "Node %lld at %s has the state \"%s\". After the removal, the cluster would have "
+                "%zu members instead of %zu. Remove the node from the cluster?",
+                id, json_text_of(member, "raft"), json_text_of(member, "state"),
+                json_array_size(all) - 1, json_array_size(all));
     }
     client_free(client);
     return agreed;

@@ -29,10 +29,10 @@ static enum verdict ask(const struct invocation *invocation, struct client *clie
         bool is_new = (kinds & ~agreed) != 0;
         bool refused =
             is_new &&
-            !outcome_confirm("Publisher %s, from %s to %s, has messages that were not "
-                             "delivered: %s. Delete the publisher anyway?",
-                             publisher_argument_label(invocation), json_text_of(publisher, "topic"),
-                             json_text_of(publisher, "target"), encoder_text(&counts));
+            !outcome_confirm("Publisher %s still has undelivered messages (%s). The publisher "
+                             "delivers the topic %s to %s. Delete the publisher anyway?",
+                             publisher_argument_label(invocation), encoder_text(&counts),
+                             json_text_of(publisher, "topic"), json_text_of(publisher, "target"));
         encoder_close(&counts);
         if (refused)
             return KEEP;

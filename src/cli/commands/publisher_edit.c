@@ -19,10 +19,14 @@ static void warn_of_older(const json_t *data)
 {
     long long older = json_count_of(data, "backlog");
     if (older > 0)
-        fprintf(stderr,
-                "  It also gets the %lld older message%s that the topic still has; --from-now "
-                "leaves them out.\n",
-                older, older == 1 ? "" : "s");
+        fprintf(
+            stderr,
+            terminal_is_output()
+                ? "  The publisher also delivers the %lld older message%s that the topic still "
+                  "stores, because it was created without --from-now.\n"
+                : "  It also gets the %lld older message%s that the topic still has; --from-now "
+                  "leaves them out.\n",
+            older, older == 1 ? "" : "s");
 }
 
 static void tell_options(const json_t *data)
@@ -39,9 +43,9 @@ static void tell_options(const json_t *data)
 
 static void show_created(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is created%s: %s to %s",
+    outcome_print(data, "publisher %s is created%s to deliver the topic %s to %s",
                   publisher_label(invocation, json_count_of(data, "id")),
-                  flag_given(invocation, "paused") ? ", paused" : "", json_text_of(data, "topic"),
+                  flag_given(invocation, "paused") ? ", paused," : "", json_text_of(data, "topic"),
                   json_text_of(data, "target"));
     tell_options(data);
     outcome_hint(flag_given(invocation, "paused")
@@ -59,7 +63,7 @@ static void show_created(const struct invocation *invocation, const json_t *data
 
 static void show_found(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s already exists: %s to %s",
+    outcome_print(data, "publisher %s already exists, and delivers the topic %s to %s",
                   publisher_label(invocation, json_count_of(data, "id")),
                   json_text_of(data, "topic"), json_text_of(data, "target"));
 }
@@ -107,19 +111,20 @@ static bool confirm_name(const struct invocation *invocation, const json_t *body
     if (name == NULL || name[0] == '\0')
         return true;
     if (!publisher_name_is_valid(slice_text(name)))
-        return outcome_confirm("The name is invalid. Use up to 128 letters, digits, dots, hyphens "
-                               "and underscores, begin with a letter or digit, and do not use just "
-                               "a number. Create the publisher without a name?");
+        return outcome_confirm(
+            "The name is invalid. A name can have up to 128 letters, digits, dots, hyphens and "
+            "underscores. A name must begin with a letter or digit, and cannot be just a number. "
+            "Create the publisher without a name?");
     json_t *holder = holder_of_name(invocation, body);
     char *own = definition_key_publisher(body), *other = definition_key_publisher(holder);
     /* The same target makes no second publisher. */
-    bool agreed =
-        holder == NULL || strcmp(own, other) == 0 ||
-        outcome_confirm(
-            "The name %s belongs to publisher %lld, from %s to %s. `postoffice publisher change' "
-            "can give that publisher a new target. Create a second publisher, without a name?",
-            name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
-            json_text_of(holder, "target"));
+    bool agreed = holder == NULL || strcmp(own, other) == 0 ||
+                  outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
+                                  "%s to %s. `postoffice publisher change' "
+                                  "can give the existing publisher a new target. Create a second "
+                                  "publisher, without a name?",
+                                  name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
+                                  json_text_of(holder, "target"));
     free(own);
     free(other);
     json_decref(holder);
@@ -205,7 +210,7 @@ static void show_changed(const struct invocation *invocation, const json_t *data
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
-    outcome_print(data, "publisher %s is changed: %s", publisher_argument_label(invocation),
+    outcome_print(data, "publisher %s now has %s", publisher_argument_label(invocation),
                   encoder_text(&changes));
     encoder_close(&changes);
 }

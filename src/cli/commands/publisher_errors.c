@@ -24,6 +24,7 @@ static void print_with_answers(const json_t *rows)
         struct encoder answer = {0}, lines = {0};
         json_t *row = json_array_get(rows, i), *one = json_pack("[O]", row);
         grid_rows(&grid, one);
+        encoder_print(&answer, "The error message was: ");
         value_format(&answer, VALUE_TEXT, json_object_get(row, "text"));
         if (json_string_length(json_object_get(row, "text")) > 0)
             terminal_wrap(&lines, encoder_slice(&answer), 2, 2);

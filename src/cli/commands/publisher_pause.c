@@ -133,7 +133,7 @@ const struct subcommand command_publisher_pause = {
 
 static void show_resumed(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is resumed: its state is %s",
+    outcome_print(data, "publisher %s is resumed, and its state is now %s",
                   publisher_argument_label(invocation), json_text_of(data, "state"));
 }
 

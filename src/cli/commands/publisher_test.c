@@ -24,20 +24,21 @@ static void report_failure(const struct invocation *invocation, const json_t *te
     encoder_close(&reason);
 }
 
-/* Prints "200 from chat.example in 33 ms: {}". */
+/* Prints "chat.example returned the status 200 in 33 ms.", and the response. */
 static void print_line(const json_t *publisher, const json_t *test)
 {
     const json_t *host = json_object_get(publisher, "host");
     const json_t *response = json_object_get(test, "response");
     struct encoder line = {0};
-    if (json_count_of(test, "status") != 0)
-        encoder_print(&line, "%lld from ", json_count_of(test, "status"));
-    else
-        encoder_print(&line, "no response from ");
+    long long status = json_count_of(test, "status");
     value_format(&line, VALUE_TARGET, host != NULL ? host : json_object_get(publisher, "target"));
-    encoder_print(&line, " in %lld ms", json_count_of(test, "duration_ms"));
+    if (status != 0)
+        encoder_print(&line, " returned the status %lld in", status);
+    else
+        encoder_print(&line, " did not respond, and the test ended after");
+    encoder_print(&line, " %lld ms.", json_count_of(test, "duration_ms"));
     if (json_string_length(response) > 0) {
-        encoder_print(&line, ": ");
+        encoder_print(&line, status != 0 ? " The body of the response was: " : " The error was: ");
         value_format(&line, VALUE_TEXT, response);
     }
     puts(encoder_text(&line));

@@ -158,12 +158,14 @@ static void show_stopped(const json_t *data)
 {
     long long id = json_count_of(data, "id"), done = json_count_of(data, "done");
     long long left = json_count_of(data, "matched") - done;
-    outcome_print(data, "replay %lld is cancelled: %lld were sent so far", id,
+    outcome_print(data, "replay %lld is cancelled after sending %lld of its messages", id,
                   done - count_put_back(data) - json_count_of(data, "discarded"));
     if (left > 0)
-        outcome_hint("the other %lld messages will not be sent again, unless they are already "
-                     "being sent or were queued before the upgrade to 0.6.0",
-                     left);
+        outcome_hint(
+            "The other %lld messages of the replay will not be sent again. Cancelling "
+            "cannot stop requests that have already begun. If the replay was started before an "
+            "upgrade to 0.6.0, the messages that it had queued by then are still sent.",
+            left);
     warn_of_backlog(data);
 }
 

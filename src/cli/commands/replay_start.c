@@ -24,15 +24,21 @@ static bool asks(const struct invocation *invocation)
 
 /* ---- Words ---- */
 
-/* Appends "1300 messages", and on a terminal " (1241 delivered, 59 dead)". */
+/* Appends "1300 messages", and on a terminal " (1241 delivered, 59 dead)" or
+ * "59 dead messages". */
 static void add_count(struct encoder *out, const json_t *data)
 {
     long long matched = json_count_of(data, "matched");
     json_t *count, *states = terminal_is_output() ? json_object_get(data, "states") : NULL;
     const char *state, *before = " (";
-    encoder_print(out, "%s%lld message%s",
-                  json_is_false(json_object_get(data, "complete")) ? "at least " : "", matched,
-                  matched == 1 && terminal_is_output() ? "" : "s");
+    encoder_print(out, "%s%lld ",
+                  json_is_false(json_object_get(data, "complete")) ? "at least " : "", matched);
+    if (json_object_size(states) == 1) {
+        terminal_escape(out, slice_text(json_object_iter_key(json_object_iter(states))));
+        encoder_u8(out, ' ');
+        states = NULL;
+    }
+    encoder_print(out, matched == 1 && terminal_is_output() ? "message" : "messages");
     json_object_foreach(states, state, count)
     {
         encoder_print(out, "%s%lld ", before, (long long)json_integer_value(count));
@@ -51,7 +57,8 @@ void replay_print_count(const json_t *data, bool is_discard)
     printf("%s would be %s\n", encoder_text(&count), is_discard ? "discarded" : "sent again");
     encoder_close(&count);
     if (json_array_size(sample) > 0) {
-        puts("\nsome of them:");
+        puts(terminal_is_output() ? "\nHere are some of the matching messages:"
+                                  : "\nsome of them:");
         grid_print(message_columns, sample);
     }
 }
@@ -68,8 +75,8 @@ static void warn_of_filter(const json_t *data)
 static void warn_of_discarded(const json_t *data)
 {
     if (json_count_of(json_object_get(data, "states"), "discarded") > 0)
-        fputs("warning: cancelling this replay may not stop the discarded messages\n"
-              "  Discarded messages that were never sent can go straight back into the backlog.\n",
+        fputs("warning: this replay includes discarded messages, and cancelling it later may not "
+              "stop them from being sent\n",
               stderr);
 }
 
@@ -82,7 +89,11 @@ static void show_started(const struct invocation *invocation, const json_t *data
         return;
     }
     outcome_print(data, "replay %lld has started", json_count_of(data, "id"));
-    fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n", json_count_of(data, "id"));
+    fprintf(stderr,
+            terminal_is_output()
+                ? "  `postoffice replay watch %lld' shows the progress of the replay\n"
+                : "(`postoffice replay watch %lld' follows it)\n",
+            json_count_of(data, "id"));
 }
 
 /* ---- Counting and asking ---- */
@@ -137,11 +148,11 @@ static int confirm(const struct invocation *invocation, const json_t *sum, const
 {
     struct encoder counted = {0}, by = {0};
     if (!may_match(sum)) {
-        fputs("there are no such messages to send again\n", stderr);
+        fputs(terminal_is_output() ? "no messages match, so there is nothing to send again\n"
+                                   : "there are no such messages to send again\n",
+              stderr);
         if (terminal_is_output())
-            fputs("  A replay skips messages that are still waiting, also those that another "
-                  "replay has queued.\n",
-                  stderr);
+            fputs("  A replay skips messages that are already waiting to be delivered.\n", stderr);
         return flag_given(invocation, "json") ? STATUS_CONTINUE : STATUS_DONE;
     }
     add_count(&counted, sum);

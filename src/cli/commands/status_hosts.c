@@ -1,5 +1,6 @@
 #include "status_hosts.h"
 
+#include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 #include "src/cli/term/wording.h"
 
@@ -26,14 +27,14 @@ static void add_line(struct encoder *out, const json_t *host, int width)
 {
     struct encoder name = {0}, cause = {0}, line = {0};
     value_format(&name, VALUE_TEXT, json_object_get(host, "host"));
-    wording_add(&line, slice_text(json_text_of(host, "cause")));
+    wording_add_cause(&line, json_text_of(host, "cause"));
     terminal_escape(&cause, encoder_slice(&line));
     line.length = 0;
     encoder_print(&line, "%-*s  %-*s  ", width, encoder_text(&name), CAUSE_COLUMNS,
                   encoder_text(&cause));
     add_counts(&line, host);
     if (json_is_string(json_object_get(host, "since"))) {
-        encoder_print(&line, ", for ");
+        encoder_print(&line, ", oldest ");
         value_format(&line, VALUE_AGE, json_object_get(host, "since"));
     }
     terminal_wrap(out, encoder_slice(&line), 2, 4);
@@ -95,18 +96,40 @@ static json_t *command_for_all(const json_t *host)
     return json_sprintf("postoffice publisher list --host %s", name);
 }
 
-json_t *status_hosts_as_trouble(const json_t *host)
+/* Appends "2 publishers have 5 messages waiting for HOST. " and the age of the oldest. */
+static void add_extent(const struct invocation *invocation, struct encoder *out, const json_t *host)
+{
+    long long publishers = json_count_of(host, "publishers"),
+              messages = json_count_of(host, "messages");
+    if (publishers == 1)
+        encoder_print(out, "Publisher %s of the topic \"%s\" has ",
+                      publisher_label(invocation, json_count_of(host, "publisher")),
+                      json_text_of(host, "topic"));
+    else
+        encoder_print(out, "%lld publishers have ", publishers);
+    encoder_print(out,
+                  is(host, "kind", "dead_letters") ? "failed to deliver %lld message%s to %s. "
+                  : is(host, "kind", "ambiguous")
+                      ? "sent %lld message%s to %s without a confirmation. "
+                      : "%lld message%s waiting for %s. ",
+                  messages, messages == 1 ? "" : "s", json_text_of(host, "host"));
+    if (json_is_string(json_object_get(host, "since"))) {
+        encoder_print(out, "The oldest message has waited for ");
+        value_format(out, VALUE_AGE, json_object_get(host, "since"));
+        encoder_print(out, ". ");
+    }
+}
+
+json_t *status_hosts_as_trouble(const struct invocation *invocation, const json_t *host)
 {
     json_t *trouble = json_deep_copy(host);
-    struct encoder subject = {0};
-    encoder_print(&subject, "%s, ", json_text_of(host, "host"));
+    struct encoder text = {0};
+    /* This comes first, because it must not change a reason that is quoted in the command. */
+    publisher_label_diagnosis(invocation, trouble);
+    add_extent(invocation, &text, host);
     if (json_count_of(host, "publishers") == 1) {
-        encoder_print(&subject, "publisher %lld of %s", json_count_of(host, "publisher"),
-                      json_text_of(host, "topic"));
-        if (json_is_string(json_object_get(host, "since")))
-            encoder_print(&subject, ", %lld waiting", json_count_of(host, "messages"));
+        encoder_print(&text, "%s", json_text_of(trouble, "text"));
     } else {
-        add_counts(&subject, host);
         json_t *command = command_for_all(host);
         if (command != NULL)
             json_object_set_new(trouble, "command", command);
@@ -115,9 +138,9 @@ json_t *status_hosts_as_trouble(const json_t *host)
                                 json_string("Fix the cause of the failures, then send all dead "
                                             "letters of this host again."));
         /* The text of one publisher may have its own counts. */
-        json_object_set_new(trouble, "text", json_sprintf("%s.", json_text_of(host, "cause")));
+        wording_add_cause_sentence(&text, json_text_of(host, "cause"), json_text_of(host, "host"));
     }
-    json_object_set_new(trouble, "subject", json_string(encoder_text(&subject)));
-    encoder_close(&subject);
+    json_object_set_new(trouble, "text", json_string(encoder_text(&text)));
+    encoder_close(&text);
     return trouble;
 }

@@ -12,13 +12,16 @@ enum {
     DETAIL_COLUMNS = 160, /* A target may answer with a whole page. */
 };
 
-static void add_detail(struct encoder *text, const json_t *value)
+static void add_detail(struct encoder *text, const char *before, const json_t *value,
+                       const char *after)
 {
+    if (json_string_length(value) == 0)
+        return;
     struct encoder detail = {0};
     value_format(&detail, VALUE_TEXT, value);
     struct slice shown = terminal_truncate(encoder_slice(&detail), DETAIL_COLUMNS);
-    encoder_print(text, " (%.*s%s)", (int)shown.length, (const char *)shown.data,
-                  shown.length < detail.length ? "..." : "");
+    encoder_print(text, "%s%.*s%s%s", before, (int)shown.length, (const char *)shown.data,
+                  shown.length < detail.length ? "..." : "", after);
     encoder_close(&detail);
 }
 
@@ -31,27 +34,53 @@ static void add_command(struct encoder *out, const json_t *row, const char *befo
     encoder_print(out, "')\n");
 }
 
-/* Writes "SUBJECT, for 5m: TEXT (DETAIL). ADVICE", and the command. */
+/* Writes the text, which it closes, the advice and the command. */
+static void finish(struct encoder *out, struct encoder *text, const json_t *trouble)
+{
+    encoder_u8(text, ' ');
+    value_format(text, VALUE_TEXT, json_object_get(trouble, "advice"));
+    terminal_wrap(out, encoder_slice(text), 2, 4);
+    add_command(out, trouble, "    ");
+    encoder_close(text);
+}
+
+/* Writes "SUBJECT, for 5m: TEXT (DETAIL). ADVICE". On a terminal the age is a sentence. */
 static void describe(const struct invocation *invocation, struct encoder *out, json_t *trouble)
 {
     publisher_label_diagnosis(invocation, trouble);
     struct slice sentence = slice_text(json_text_of(trouble, "text"));
+    const json_t *since = json_object_get(trouble, "since");
     struct encoder text = {0};
     value_format(&text, VALUE_TEXT, json_object_get(trouble, "subject"));
-    if (json_is_string(json_object_get(trouble, "since"))) {
+    if (json_is_string(since) && !terminal_is_output()) {
         encoder_print(&text, ", for ");
-        value_format(&text, VALUE_AGE, json_object_get(trouble, "since"));
+        value_format(&text, VALUE_AGE, since);
     }
     encoder_print(&text, ": ");
     sentence.length -= sentence.length > 0; /* The detail goes before the full stop. */
     terminal_escape(&text, sentence);
-    if (json_string_length(json_object_get(trouble, "detail")) > 0)
-        add_detail(&text, json_object_get(trouble, "detail"));
-    encoder_print(&text, ". ");
-    value_format(&text, VALUE_TEXT, json_object_get(trouble, "advice"));
-    terminal_wrap(out, encoder_slice(&text), 2, 4);
-    add_command(out, trouble, "    ");
-    encoder_close(&text);
+    add_detail(&text, " (", json_object_get(trouble, "detail"), ")");
+    encoder_u8(&text, '.');
+    if (json_is_string(since) && terminal_is_output()) {
+        encoder_print(&text, " The problem began ");
+        value_format(&text, VALUE_AGE, since);
+        encoder_print(&text, " ago.");
+    }
+    finish(out, &text, trouble);
+}
+
+static void describe_host(const struct invocation *invocation, struct encoder *out,
+                          const json_t *host)
+{
+    json_t *trouble = status_hosts_as_trouble(invocation, host);
+    bool is_paused = strcmp(json_text_of(host, "cause"), "paused") == 0;
+    struct encoder text = {0};
+    value_format(&text, VALUE_TEXT, json_object_get(trouble, "text"));
+    add_detail(&text,
+               is_paused ? " The reason for the pause is \"" : " The last error message was \"",
+               json_object_get(trouble, "detail"), "\".");
+    finish(out, &text, trouble);
+    json_decref(trouble);
 }
 
 /* Returns the number of publishers that it has described. */
@@ -65,9 +94,7 @@ static long long describe_hosts(const struct invocation *invocation, struct enco
     {
         if (!json_equal(json_object_get(host, "kind"), kind) || shown++ >= SHOWN_MAX)
             continue;
-        json_t *trouble = status_hosts_as_trouble(host);
-        describe(invocation, out, trouble);
-        json_decref(trouble);
+        describe_host(invocation, out, host);
         publishers += json_count_of(host, "publishers");
     }
     return publishers;

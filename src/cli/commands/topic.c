@@ -159,8 +159,7 @@ static void show_changed(const struct invocation *invocation, const json_t *data
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
-    outcome_print(data, "topic %s is changed: %s", argument_at(invocation, 0),
-                  encoder_text(&changes));
+    outcome_print(data, "topic %s now has %s", argument_at(invocation, 0), encoder_text(&changes));
     encoder_close(&changes);
     if (flag_given(invocation, "inbox") && json_is_string(json_object_get(data, "inbox")))
         outcome_hint("publishers with --body-format original pass its webhooks on unchanged");
@@ -363,11 +362,15 @@ static long long count_losses(const struct invocation *invocation, struct encode
         json_object_update(counts, json_object_get(client_call(client, &request).json, "totals"));
     }
     if (messages + publishers + scheduled > 0)
-        encoder_print(out, "%lld stored %s, %lld %s", messages,
-                      messages == 1 ? "message" : "messages", publishers,
-                      publishers == 1 ? "publisher" : "publishers");
+        encoder_print(
+            out, terminal_is_output() ? "%lld stored %s and %lld %s" : "%lld stored %s, %lld %s",
+            messages, messages == 1 ? "message" : "messages", publishers,
+            publishers == 1 ? "publisher" : "publishers");
     if (plan_count_losses(counts, &undelivered) != 0)
-        encoder_print(out, "; not delivered: %s", encoder_text(&undelivered));
+        encoder_print(out,
+                      terminal_is_output() ? ". Some deliveries of the topic are unfinished (%s)"
+                                           : "; not delivered: %s",
+                      encoder_text(&undelivered));
     json_decref(counts);
     encoder_close(&undelivered);
     encoder_close(&path);
@@ -389,7 +392,10 @@ static int delete (struct invocation *invocation)
         flag_query(invocation, &path);
         status = client_ask(invocation, "DELETE", &path, NULL, show_deleted);
         if (losses.length > 0)
-            fprintf(stderr, "%s: %s\n", status == STATUS_DONE ? "lost with it" : "  It has",
+            fprintf(stderr, "%s %s\n",
+                    status == STATUS_DONE  ? "lost with it:"
+                    : terminal_is_output() ? "  Deleting the topic would also delete its"
+                                           : "  It has:",
                     encoder_text(&losses));
     }
     encoder_close(&losses);

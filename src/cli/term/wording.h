@@ -12,6 +12,11 @@
 /* Appends the text, reworded on a terminal, and not escaped. The text must not hold anything that a
  * user or a target wrote. */
 void wording_add(struct encoder *out, struct slice text);
+/* Rewords a text only if all of it is one phrase, so it may hold what a user wrote. */
+const char *wording_of(const char *text);
+/* Append the `cause` of a host's trouble, in a few words or as a sentence. They do not escape. */
+void wording_add_cause(struct encoder *out, const char *cause);
+void wording_add_cause_sentence(struct encoder *out, const char *cause, const char *host);
 /* Rewords a string member in place, if there is one. */
 void wording_replace(json_t *object, const char *member);
 

@@ -327,8 +327,8 @@ export function Bulk(props: {
                     )}
                     {discards ? null : (
                         <p class="soft">
-                            The messages keep their <code>webhook-id</code>, and are sent alongside new messages.
-                            If you cancel the replay, unsent messages return to their former state.
+                            Each message keeps its id, so a receiver that has already processed it can ignore it as a duplicate. New messages are still delivered during the replay.
+                            If you cancel the replay, the remaining messages are not sent again.
                             {publisher.filter === null ? '' : term(' Messages that the publisher’s current filter excludes are skipped.')}
                         </p>
                     )}

@@ -41,7 +41,7 @@ export function Erase(props: { message: Message; onClose: () => void }) {
             onClose={props.onClose}
         >
             <p>
-                Payload, key, attributes and the targets’ responses are never again shown, sent or backed up. This
+                The message’s payload, key and attributes, and the responses to it, will never again be shown, sent or backed up. This
                 can’t be undone.
             </p>
             {found === undefined ? null : (
@@ -57,8 +57,8 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                 </fieldset>
             )}
             <p class="soft">
-                The bytes may stay in each node’s files until you run <code>postoffice compact</code>. Earlier backups, targets
-                and linked Postoffice clusters keep their copies.
+                The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Earlier backups, targets
+                and linked Postoffice clusters keep their copies of the message.
             </p>
             <Trouble problem={problem} />
         </ActionDialog>

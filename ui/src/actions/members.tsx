@@ -32,8 +32,7 @@ export function Transfer(props: Props) {
             }}
         >
             <p>
-                Publishing pauses briefly during the transfer. A delivery that does not finish in time may be sent again,
-                flagged as a possible duplicate. Transfer leadership before you stop node {props.cluster.leader}.
+                Publishing pauses briefly during the transfer. A message that is being delivered during the transfer may arrive twice. If you plan to stop node {props.cluster.leader}, transfer its leadership first.
             </p>
             <fieldset>
                 <legend>To</legend>
@@ -117,7 +116,7 @@ export function Add(props: Props) {
                     <h3>Or add a node that is already running</h3>
                     <TextField
                         label="Address"
-                        hint="The host and port at which the other nodes reach the new node."
+                        hint="Enter the host and port at which the other nodes reach the new node."
                         fault={faultOf(problem, '/raft')}
                         required
                         placeholder={`node${next}.example:4001`}

@@ -8,7 +8,7 @@ import { refreshAll, useResource } from '../state/resource.ts'
 import { moment } from '../words/duration.ts'
 import { pauseRisks } from '../words/losses.ts'
 import { rate } from '../words/number.ts'
-import { publisherName } from '../words/target.ts'
+import { route } from '../words/target.ts'
 
 const proposedMs = 3_600_000
 
@@ -20,7 +20,7 @@ export function Pause(props: { publisher: Publisher; onClose: () => void }) {
     const until = moment(new Date(now.value.getTime() + proposedMs), now.value, zone.value, 'minutes')
     return (
         <ActionDialog
-            title={`Pause ${publisherName(publisher)}?`}
+            title={`Pause delivery ${route(publisher)}?`}
             onClose={props.onClose}
             button="Pause"
             action={async () => {

@@ -50,7 +50,7 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                     <>
                         <p>
                             <Mark shape={good ? 'disc' : 'triangle'} tone={good ? 'good' : 'bad'} />{' '}
-                            <b>{what}</b> {words} after {duration(attempt.duration_ms)}.
+                            {attempt.status === null ? 'The test ended with' : 'The target returned'} <b>{what}</b> {words} after {duration(attempt.duration_ms)}.
                         </p>
                         {attempt.response === null || attempt.response === '' ? null : (
                             <pre class="said">{attempt.response}</pre>
@@ -69,7 +69,7 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                                   ? 'A test lacks the sender’s headers and signature, so webhooks may get a different response.'
                                   : attempt.status === null
                                     ? 'Messages would fail in the same way now.'
-                                    : 'Real messages have other payloads, so they may get a different response.'}{' '}
+                                    : 'The test uses a sample payload, so real messages may get a different response.'}{' '}
                             The test did not send any stored message.
                         </p>
                     </>

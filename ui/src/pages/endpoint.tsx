@@ -7,11 +7,11 @@ const forCustomers: Record<string, Partial<Option>> = {
     target: { label: 'URL', hint: 'Each event is sent to this URL, by POST unless you choose another method.' },
     target_is_secret: { first: false },
     description: { first: false },
-    from_now: { label: 'Only new events', hint: 'Otherwise you also get the older events that are still stored.' },
-    max_in_flight: { hint: 'At most 16.' },
+    from_now: { label: 'Only new events', hint: 'Without this option, you also get the older events that are still stored.' },
+    max_in_flight: { hint: 'You can allow up to 16 requests at the same time.' },
     filter: {
         label: 'Event types',
-        hint: 'One per line, such as order.paid or order.*',
+        hint: 'Enter one event type per line, such as order.paid or order.*',
         kind: 'types',
         usual: 'all',
         example: undefined,
@@ -42,7 +42,7 @@ export function SigningSecret({ secret }: { secret: string }) {
         <div class="one-field" role="group" aria-labelledby="signing">
             <b id="signing">Signing secret</b>
             <small class="soft">
-                Give this secret to your receiver now: it is not shown again. Requests are signed as Standard Webhooks.
+                Give this secret to your receiver now: it is not shown again. Your receiver needs the secret to verify each request’s signature, which follows the Standard Webhooks specification.
             </small>
             <pre class="said">{secret}</pre>
             <span>

@@ -54,7 +54,7 @@ function Looked(props: { search: Search; pairs: Pairs }) {
     return (
         <span role="status">
             {rows === 0 ? `Nothing found${search.more.value ? ' yet' : ''}` : counted(rows, 'message')}
-            {rows === 0 ? '' : oldest ? ', the oldest first' : ', the newest first'}.{' '}
+            {rows === 0 ? '' : ` ${rows === 1 ? 'is' : 'are'} shown, the ${oldest ? 'oldest' : 'newest'} first`}.{' '}
             {!search.more.value ? null : (
                 <>
                     {back === '' ? '' : `Searched ${oldest ? 'up' : 'back'} to ${back}. `}

@@ -13,12 +13,12 @@ const lacks: Record<string, string[]> = {
 }
 
 const differs: Record<string, Record<string, Partial<Option>>> = {
-    pubsub: { target: { hint: 'The name of a topic, or projects/PROJECT/topics/TOPIC.' } },
+    pubsub: { target: { hint: 'Enter the name of a Pub/Sub topic, or projects/PROJECT/topics/TOPIC.' } },
     postoffice: {
-        target: { hint: 'https://HOST/api/topics/NAME, or pull://TOKEN-NAME/api/topics/NAME if the other Postoffice polls.' },
+        target: { hint: 'Enter https://HOST/api/topics/NAME, or pull://TOKEN-NAME/api/topics/NAME if the other Postoffice polls.' },
         target_is_secret: { first: false },
         bearer_token: {
-            hint: 'A token of that Postoffice that may publish to the topic. The token’s name identifies this site there. The token is not shown again.',
+            hint: 'Enter a token of the other Postoffice that may publish to the topic. The token’s name identifies this site there. The token is not shown again.',
             first: true,
         },
         seconds_retry: { usual: '1' },

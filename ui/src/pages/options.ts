@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'A URL, or pull://TOKEN-NAME/PATH for a receiver that polls.',
+        hint: 'Enter the URL that receives the messages. If the receiver polls for messages instead, enter pull://TOKEN-NAME/PATH, with the name of its API token.',
         kind: 'text',
         required: true,
         first: true,
@@ -33,21 +33,21 @@ export const publisherOptions: Option[] = [
     {
         name: 'target_is_secret',
         label: 'The URL is a secret',
-        hint: 'Choose this for the webhook URLs of Slack, Discord or Teams. The URL’s path and query are never shown again.',
+        hint: 'Choose this option if the URL contains a secret, as the webhook URLs of Slack, Discord and Teams do. The URL’s path and query are then hidden after you save.',
         kind: 'switch',
         first: true,
     },
     {
         name: 'name',
         label: 'Name',
-        hint: 'An optional, unique name, such as crm-orders.',
+        hint: 'You can give the publisher a unique name, such as crm-orders.',
         kind: 'text',
         first: true,
     },
     {
         name: 'description',
         label: 'Description',
-        hint: 'For example, who owns the target and whom to call.',
+        hint: 'Add a note, for example about who owns the target and whom to call.',
         kind: 'text',
         first: true,
     },
@@ -62,7 +62,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'seconds_timeout',
         label: 'Timeout, seconds',
-        hint: 'How long to wait for the response to a request.',
+        hint: 'A request fails if its response takes longer than this timeout.',
         kind: 'number',
         unit: 'seconds',
         usual: '30',
@@ -85,14 +85,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'max_attempts',
         label: 'Maximum attempts',
-        hint: 'After this many failures a message is a dead letter. Failures do not count while the endpoint is unreachable or the circuit breaker is open.',
+        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. Attempts do not count towards this limit while the endpoint is unreachable or the circuit breaker is open.',
         kind: 'number',
         usual: '100',
     },
     {
         name: 'expire_after_seconds',
         label: 'Expires after, seconds',
-        hint: 'Older messages become dead letters, even during an outage.',
+        hint: 'A message that is not delivered within this time becomes a dead letter, even if the endpoint was down.',
         kind: 'number',
         unit: 'seconds',
         usual: 'never',
@@ -165,7 +165,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'guarantee',
         label: 'When it is not known whether a message arrived',
-        hint: 'Arrival is uncertain after a timeout, a 502 or 504, a broken connection or a crash.',
+        hint: 'Postoffice cannot know whether a message has arrived after a timeout, a 502 or 504, a broken connection or a crash.',
         kind: 'choice',
         choices: [
             ['at_least_once', 'Redeliver it, flagged as a possible duplicate'],
@@ -175,14 +175,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'filter',
         label: 'Filter',
-        hint: 'Only matching messages are sent. A value in the filter may also be {"prefix": "order."} or {"not": …}.',
+        hint: 'Only messages that match the filter are sent. To match the beginning of a value, write {"prefix": "order."}. To exclude a value, write {"not": "test"}.',
         kind: 'json',
         example: '{"attributes": {"kind": ["created", "paid"]}}',
     },
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'A customer’s publisher cannot send to your internal services. Postoffice also never signs a customer’s requests with the secret that verifies your incoming webhooks.',
+        hint: 'A customer’s publisher cannot send to your internal services. Requests to a customer are never signed with your own secret for incoming webhooks.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -216,14 +216,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'body_template',
         label: 'Body template',
-        hint: 'JSON that is sent in place of the payload. Placeholders in its strings are replaced by fields of the message.',
+        hint: 'Enter the JSON to send in place of the message’s payload. Placeholders in the template are replaced by fields of the message.',
         kind: 'code',
         example: '{"text": "Order {{/payload/id}} is paid"}',
     },
     {
         name: 'headers',
         label: 'Headers',
-        hint: 'Enter one header per line, to be sent with each request. Saved values are shown as ***; leave that in place to keep them.',
+        hint: 'Enter one header per line, to be sent with each request. A saved header value is shown as ***, and stays unchanged unless you overwrite it.',
         kind: 'pairs',
         example: 'x-tenant: 7',
     },
@@ -243,7 +243,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'client_certificate',
         label: 'Client certificate',
-        hint: 'For https targets that require a client certificate (mTLS): PEM, with its chain.',
+        hint: 'If the endpoint requires a client certificate (mTLS), paste the certificate and its chain in PEM format.',
         kind: 'pem',
     },
     {
@@ -261,7 +261,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'google_audience',
         label: 'Google audience',
-        hint: 'The URL of a private Cloud Run service. Requests carry an ID token of the node’s Google account.',
+        hint: 'To deliver to a private Google Cloud Run service, enter the service’s URL. Postoffice then authenticates each request with the node’s Google service account.',
         kind: 'text',
     },
     {
@@ -290,7 +290,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'oauth_audience',
         label: 'OAuth: audience',
-        hint: 'Some token servers require an audience.',
+        hint: 'Fill in this field only if your OAuth server requires the parameter “audience”.',
         kind: 'text',
     },
     {
@@ -337,7 +337,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_secret',
         label: 'Signing secret',
-        hint: 'The secret with which the sender signs its webhooks. It is never shown again; a replaced secret stays valid for 24 hours.',
+        hint: 'Enter the secret with which the sender signs its webhooks. The secret is not shown again. If you replace the secret, the old one stays valid for 24 hours.',
         kind: 'password',
         first: true,
         shown: ({ inbox = '' }) => inbox !== '' && inbox !== 'token',
@@ -345,7 +345,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_auth_header',
         label: 'Header with the signature or token',
-        hint: 'Such as x-signature. A token can also be sent in the Authorization header, or as ?token=.',
+        hint: 'Enter the header’s name, such as x-signature. A token can also be sent in the Authorization header, or as ?token=.',
         kind: 'text',
         first: true,
         shown: isGeneric,
@@ -353,7 +353,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_hmac_prefix',
         label: 'Text before the signature',
-        hint: 'Such as sha256=.',
+        hint: 'Enter the text that comes before the signature, such as “sha256=”.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -385,7 +385,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_id',
         label: 'Id of a webhook',
-        hint: 'A header, or a JSON pointer into the body. Webhooks are deduplicated by this id.',
+        hint: 'Enter the header that has the webhook’s id, or a JSON pointer to the id in the body. Webhooks are deduplicated by this id.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -394,7 +394,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_scope',
         label: 'Scope of that id',
-        hint: 'A header or JSON pointer that tells senders apart, if several use the same ids.',
+        hint: 'If several senders use the same ids, enter a header or JSON pointer that identifies the sender.',
         kind: 'text',
         usual: 'that of CloudEvents or Pub/Sub',
         first: true,
@@ -403,7 +403,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_challenge',
         label: 'Value to send back',
-        hint: 'Some senders verify the URL by expecting a value back. Name that value with a parameter such as hub.challenge, a header or a JSON pointer.',
+        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer that holds the sender’s verification code.',
         kind: 'text',
         usual: 'none',
         shown: ({ inbox = '' }) => inbox !== '',
@@ -411,7 +411,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_headers',
         label: 'Further headers to keep',
-        hint: 'Enter one header per line, to be stored as an attribute of the message. A final * is a wildcard.',
+        hint: 'Enter one header per line, to be stored as an attribute of the message. A name that ends in *, such as x-shop-*, matches all headers with that prefix.',
         kind: 'lines',
         example: 'ce-*',
         first: true,
@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'The URL at which your application lists the messages that it could not publish, so that Postoffice can fetch them.',
+        hint: 'If your application keeps messages that it has failed to publish, enter the URL from which Postoffice can fetch them.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -428,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Poll for unpublished messages',
-        hint: 'Fetches unpublished messages from your application every 30 seconds.',
+        hint: 'Every 30 seconds, Postoffice asks your application for messages that the application has failed to publish.',
         kind: 'switch',
         first: true,
     },
@@ -442,7 +442,7 @@ export const topicOptions: Option[] = [
     {
         name: 'max_backlog_bytes',
         label: 'Quota for stored messages, bytes',
-        hint: 'The quota counts delivered messages too. Publishing returns 507 if a message does not fit.',
+        hint: 'Delivered messages count towards the quota for as long as they are stored. A new message that would exceed the quota is refused with the status 507.',
         kind: 'number',
         unit: 'bytes',
         usual: 'the node’s default, usually none',
@@ -466,7 +466,7 @@ export const topicOptions: Option[] = [
     {
         name: 'indexed_fields',
         label: 'Indexed fields',
-        hint: 'JSON pointers into payloads, one per line. Searches by these fields are fast.',
+        hint: 'Enter one field of the payload per line, as a JSON pointer such as /order/id. Searches by indexed fields are fast.',
         kind: 'lines',
         example: '/customer/id',
     },

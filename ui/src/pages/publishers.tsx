@@ -148,8 +148,7 @@ export function Publishers() {
                                 )}
                             />
                             <p class="soft">
-                                {term(counted(page.totals.publishers + rowsOf(page).length - page.data.length, 'publisher'))}
-                                {filtered ? ' found' : ''}
+                                {filtered ? 'The search found' : 'The list has'} {term(counted(page.totals.publishers + rowsOf(page).length - page.data.length, 'publisher'))}
                                 {asked.sort === 'id' ? ', sorted by id' : ', sorted by their oldest waiting message'}.{' '}
                                 {asked.cursor === null ? null : (
                                     <>

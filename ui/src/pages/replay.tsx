@@ -52,7 +52,7 @@ export function ReplayForm(props: { id: string }) {
                         </h1>
                     </div>
                     <p>
-                        A replay sends finished messages again, such as delivered ones or dead letters. The messages keep their ids.
+                        A replay sends finished messages again, such as delivered ones or dead letters. Each message keeps its id, so that a receiver can recognise a duplicate.
                         You see how many messages match before anything is sent.
                     </p>
                     <form

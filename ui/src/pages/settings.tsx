@@ -12,7 +12,7 @@ import { useCluster } from '../state/overall.ts'
 import { refreshAll } from '../state/resource.ts'
 import { mayManage, term } from '../state/session.ts'
 import { losses, undelivered } from '../words/losses.ts'
-import { publisherName } from '../words/target.ts'
+import { route } from '../words/target.ts'
 import { optionsOfType } from './options-by-type.ts'
 import { publisherOptions } from './options.ts'
 
@@ -128,7 +128,7 @@ export function Settings(props: { publisher: Publisher }) {
             )}
             {!deleting ? null : (
                 <Delete
-                    title={`Delete ${publisherName(publisher)}?`}
+                    title={`Delete ${term('the publisher')} that delivers ${route(publisher)}?`}
                     loses={term(
                         lost === 0
                             ? 'The publisher has no waiting messages and no dead letters. Its delivery history is deleted, but the messages stay in the topic.'

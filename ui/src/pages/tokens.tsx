@@ -100,7 +100,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                 <>
                     <TextField
                         label="Name"
-                        hint="The name of the person or program, which appears in the audit log."
+                        hint="Name the person or program that will use the token. The name appears in the audit log."
                         fault={faultOf(problem, '/name')}
                         required
                         autofocus
@@ -187,7 +187,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                 props.onDone()
             }}
         >
-            <p>The token gets a new secret, which is shown once. Its name, role, topics and expiry do not change.</p>
+            <p>The token gets a new secret, which is shown once. The token’s name, role, topics and expiry do not change.</p>
             <Field label="The old secret stops working">
                 <select
                     class="field"

@@ -81,11 +81,11 @@ function useMatters(): Map<string | null, Matter> {
     const page = useLongestWaiting().data.value
     const matters = new Map<string | null, Matter>()
     for (const { publisher, standing } of heldUp(page).reverse()) {
-        matters.set(publisher.topic, { ...standing, text: `${publisher.name ?? host(publisher.target)}: ${standing.word}` })
+        matters.set(publisher.topic, { ...standing, text: `${term('Publisher')} ${publisher.name ?? `for ${host(publisher.target)}`}: ${standing.word}` })
     }
     for (const trouble of troubles.reverse()) {
         const target = page?.data.find(({ id }) => id === trouble.publisher)?.target
-        const text = `${target === undefined ? '' : `${nameOf(trouble.publisher ?? 0) ?? host(target)}: `}${term(trouble.text)}`
+        const text = `${target === undefined ? '' : `${term('Publisher')} ${nameOf(trouble.publisher ?? 0) ?? `for ${host(target)}`}: `}${term(trouble.text)}`
         matters.set(trouble.topic, { ...looks[trouble.severity], text })
     }
     return matters
@@ -282,7 +282,7 @@ function DeleteTopic({ topic, onClose }: { topic: Topic; onClose: () => void }) 
     return (
         <Delete
             title={`Delete topic ${topic.name}?`}
-            loses={`${goes} are deleted with the topic. ${lost === '' ? '' : `Not delivered so far: ${lost}. `}This can’t be undone.`}
+            loses={`${goes} are deleted with the topic. ${lost === '' ? '' : `The topic’s unfinished deliveries (${lost}) will be lost. `}This can’t be undone.`}
             counting={totals === undefined}
             word={topic.name}
             path={`api/topics/${encodeURIComponent(topic.name)}`}

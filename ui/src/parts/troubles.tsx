@@ -11,6 +11,7 @@ import { count } from '../words/number.ts'
 import { list as listed } from '../words/sentence.ts'
 import { topicPage } from '../words/target.ts'
 import { extent, hostPage, nextPage } from '../words/troubles.ts'
+import { causeSentence } from '../words/wording.ts'
 import { Mark } from './mark.tsx'
 
 const shownOfKind = 5
@@ -33,8 +34,13 @@ function pageOf(trouble: Pick<Trouble, 'kind' | 'publisher' | 'topic'>): string 
     return trouble.topic === null ? 'cluster' : topicPage(trouble.topic)
 }
 
-function lasting(since: string | null): string {
-    return since === null ? '' : `, for ${age(now.value.getTime() - Date.parse(since))}`
+function ageOf(since: string): string {
+    return age(now.value.getTime() - Date.parse(since))
+}
+
+function labelled(trouble: Trouble | HostTrouble, detail: string): string {
+    if (!('cause' in trouble) || detail === '') return detail
+    return `${trouble.cause === 'paused' ? 'The reason for the pause is' : 'The last error message was'} “${detail}”.`
 }
 
 function Item(props: { of: Trouble | HostTrouble; next: preact.ComponentChildren; children: preact.ComponentChildren }) {
@@ -43,7 +49,7 @@ function Item(props: { of: Trouble | HostTrouble; next: preact.ComponentChildren
         <li data-kind={kind}>
             <Mark shape={looks[severity].mark} tone={looks[severity].tone} label={severity} />
             <div>
-                {props.children} {detail === null ? null : <bdi class="soft detail">{forReader(detail, '')}</bdi>}
+                {props.children} {detail === null ? null : <bdi class="soft detail">{forReader(labelled(props.of, detail), '')}</bdi>}
                 <div class="soft">
                     {forReader(advice, askSupport)} {props.next}
                 </div>
@@ -62,10 +68,11 @@ function One({ trouble, list }: { trouble: Trouble; list: TroubleList }) {
                     <a href={pageOf(trouble)}>
                         <bdi>{subject}</bdi>
                     </a>
-                    {lasting(trouble.since)}:{' '}
+                    :{' '}
                 </>
             )}
             {term(trouble.text)}
+            {subject === '' || trouble.since === null ? '' : ` The problem began ${ageOf(trouble.since)} ago.`}
         </Item>
     )
 }
@@ -73,6 +80,7 @@ function One({ trouble, list }: { trouble: Trouble; list: TroubleList }) {
 function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => void }) {
     const { host } = trouble
     const isOne = trouble.publishers === 1
+    const name = isOne ? nameOf(trouble.publisher) : undefined
     const [action, words] = remedies[trouble.kind] ?? []
     const remedy =
         action === undefined || isOne || !may('operate') ? null : (
@@ -86,10 +94,10 @@ function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => v
                 <b>
                     <bdi>{host}</bdi>
                 </b>
-                {isOne ? ` (${nameOf(trouble.publisher) ?? trouble.topic})` : ''}
+                {isOne ? ` (${name == null ? `topic ${trouble.topic}` : `${term('publisher')} ${name}`})` : ''}
             </a>
-            : {term(isOne ? trouble.text : `${trouble.cause}.`)} {term(extent(trouble))}
-            {lasting(trouble.since)}.
+            : {term(isOne ? trouble.text : causeSentence(trouble.cause, 'this host').replace(/^t/, 'T'))} {term(extent(trouble))}.
+            {trouble.since === null ? '' : ` The oldest message has waited for ${ageOf(trouble.since)}.`}
         </Item>
     )
 }

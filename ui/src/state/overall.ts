@@ -4,7 +4,7 @@ import { effect } from '@preact/signals'
 import type { Cluster, PublisherPage, Trouble, TroubleList } from '../api/schema.ts'
 import { health, refusal, type Health } from '../words/health.ts'
 import { standing } from '../words/reason.ts'
-import { reworded, withWording } from '../words/wording.ts'
+import { withWording } from '../words/wording.ts'
 import { now, zone } from './clock.ts'
 import { leaderless, lostSince } from './connection.ts'
 import { longestWaiting, withNames } from './names.ts'
@@ -56,7 +56,7 @@ export function useTroubles(): TroubleList | undefined {
     const troubles = useResource<TroubleList>('api/troubles', {}, { poll: true, on: ['publisher', 'circuit', 'topic'] })
     const list = troubles.problem.value === undefined ? troubles.data.value : undefined
     if (list === undefined) return undefined
-    const hosts = list.hosts?.map((one) => ({ ...withWording(one), cause: reworded(one.cause) })) ?? []
+    const hosts = list.hosts?.map(withWording) ?? []
     return { ...list, hosts, data: list.data.map((one) => forPeople(one, hosts.some(({ kind }) => kind === one.kind))) }
 }
 

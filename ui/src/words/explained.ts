@@ -19,11 +19,11 @@ export function settled(delivery: Delivery, message: Message): string {
     if (delivery.state !== 'delivered' || delivery.processed_at === null) {
         return `The message is ${delivery.state}.`
     }
-    if (delivery.history?.at(-1)?.class != null) return 'Delivered. A later replay failed, and was cancelled.'
+    if (delivery.history?.at(-1)?.class != null) return 'The message was delivered. A later replay failed, and was cancelled.'
     const from = Date.parse(message.schedule_at ?? message.received_at)
     const took = Date.parse(delivery.processed_at) - from
-    const after = delivery.replay === null && took >= 0 ? `, after ${duration(took)}` : ''
-    return `Delivered at the ${nth(Math.max(1, delivery.attempts))} attempt${after}.`
+    const after = delivery.replay === null && took >= 0 ? `, ${duration(took)} after it was ${message.schedule_at === null ? 'published' : 'due'}` : ''
+    return `The message was delivered at the ${nth(Math.max(1, delivery.attempts))} attempt${after}.`
 }
 
 /** Explains a delivery. */
@@ -78,21 +78,21 @@ export function explained(
         case 'backing_off':
             return `The last attempt failed: ${said}.${next()}`
         case 'circuit_open':
-            return `${target} ${why.since === null ? 'is failing' : `has been failing since ${at(why.since)}`}, so the circuit breaker is open. Delivery resumes automatically once a request succeeds.${ahead}${next()}`
+            return `${target} ${why.since === null ? 'is failing' : `has been failing since ${at(why.since)}`}, so the circuit breaker is holding back messages. Delivery resumes automatically once a request succeeds.${ahead}${next()}`
         case 'paused': {
             const who =
                 details.paused_by == null
                     ? 'The publisher was paused automatically'
-                    : `The publisher was paused${details.paused_by === 'anonymous' ? '' : ` by ${details.paused_by}`}`
-            const reason = details.pause_reason == null || details.pause_reason === '' ? '' : `: “${details.pause_reason}”`
-            return `${who}${why.since === null ? '' : ` (${at(why.since)})`}${reason}. The message will be sent when the publisher is resumed.`
+                    : `The publisher was paused${details.paused_by === 'anonymous' ? '' : ` by “${details.paused_by}”`}`
+            const reason = details.pause_reason == null || details.pause_reason === '' ? '' : `. The reason for the pause is “${details.pause_reason}”`
+            return `${who}${why.since === null ? '' : ` at ${at(why.since)}`}${reason}. The message will be sent when the publisher is resumed.`
         }
         case 'absent':
             return `The message is waiting for ${target} to poll. Waiting does not count as a failed attempt.`
         case 'scheduled':
             return `The message is scheduled for ${at(message.schedule_at ?? why.next_attempt_at)}.`
         case 'dead':
-            return `The message became a dead letter after ${counted(details.attempts, 'attempt')}: ${said}. You can send it again or discard it.`
+            return `The message became a dead letter after ${counted(details.attempts, 'attempt')}. The last failure was ${said}. You can send the message again or discard it.`
         case 'discarded':
             return message.cancelled === true && delivery.attempts === 0
                 ? 'The message was cancelled before it was due.'

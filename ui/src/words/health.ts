@@ -6,6 +6,7 @@ import { inCustomersWords } from './portal.ts'
 import type { Mark, Tone } from './reason.ts'
 import { list, sentence } from './sentence.ts'
 import { extent } from './troubles.ts'
+import { causeSentence } from './wording.ts'
 
 export interface Health {
     mark: Mark
@@ -58,7 +59,7 @@ export function subjectOf({ subject }: Trouble, isCustomer: boolean): string {
 function told(trouble: Trouble, seen: Seen, grave: boolean): Health {
     const group = seen.hosts?.find((one) => one.kind === trouble.kind)
     if (group !== undefined && seen.isCustomer !== true) {
-        return { ...looks[group.severity], strong: `${group.host}: ${group.cause}.`, rest: `${extent(group)}.`, grave }
+        return { ...looks[group.severity], strong: causeSentence(group.cause, group.host), rest: `${extent(group)}.`, grave }
     }
     const text = seen.isCustomer === true ? inCustomersWords(trouble.text) : trouble.text
     const [first = '', second = ''] = text.split(/(?<=\.) /)

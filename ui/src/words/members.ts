@@ -106,6 +106,6 @@ export function withoutIt(cluster: Cluster, id: number): string {
     const goes = `${names} ${others.length === 1 ? 'remains' : 'remain'} in the cluster`
     if (others.length === 1) return `${goes}. If that node fails, Postoffice stops.`
     if (spare < 0) return `${goes}, but too few of them are up: bring one back first.`
-    if (spare === 0) return `${goes}. If one of them fails, the cluster stops.`
-    return `${goes}. The cluster keeps working if ${spare === 1 ? 'one of them fails' : `${spare} of them fail`}.`
+    if (spare === 0) return `${goes}. If one of the remaining nodes fails, the cluster stops.`
+    return `${goes}. The cluster keeps working if ${spare === 1 ? 'one more node fails' : `${spare} more nodes fail`}.`
 }

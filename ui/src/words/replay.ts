@@ -21,7 +21,7 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const which = states.length === 0 ? 'all' : `the ${list(states.map((state) => words[state] ?? state))}`
     const from = end(request.from, now, zone)
     const to = end(request.to, now, zone)
-    const verb = replay.action === 'discard' ? 'Discards' : 'Resends'
+    const verb = replay.action === 'discard' ? 'This job discards' : 'This replay resends'
     if (from.startsWith('message') && from === to) return `${verb} ${from}.`
     const conditions = [
         from === '' ? '' : `from ${from}`,

@@ -48,6 +48,11 @@ export function publisherName(publisher: Named): string {
     return `${publisher.name == null ? '' : `${publisher.name}: `}${publisher.topic} → ${place(publisher.target)}`
 }
 
+/** Writes "from the topic orders to crm.example/hooks (crm)". */
+export function route(publisher: Named): string {
+    return `from the topic ${publisher.topic} to ${place(publisher.target)}${publisher.name == null ? '' : ` (${publisher.name})`}`
+}
+
 /** Returns the address of a topic's page. `topics/new` alone is the form for a new one, and
  * browsers remove `.` and `..` from paths: such old topics have only their messages. */
 export function topicPage(name: string): string {

@@ -78,7 +78,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone, leaderless:
     const title = diagnosis.text.replace(/\.$/, '')
     const said = { mark, tone, title, advice, concerns: concerns[cause] }
     if (cause === 'paused') {
-        const reason = diagnosis.detail === null ? '' : `The reason is “${diagnosis.detail}”. `
+        const reason = diagnosis.detail === null ? '' : `The reason for the pause is “${diagnosis.detail}”. `
         return {
             ...said,
             title: publisher.paused_by === null ? title : `Paused${pausedBy(publisher)} since ${since}`,

@@ -2,7 +2,8 @@
  * never change. The command line embeds the same table. */
 import table from './wording.json'
 
-const replacements: Record<string, string> = table
+const replacements: Record<string, string> = table.phrases
+const causes: Record<string, { sentence: string }> = table.causes
 const phrases = new RegExp(
     Object.keys(replacements)
         .map((phrase) => phrase.replace(/[^\w ]/g, '\\$&'))
@@ -13,6 +14,11 @@ const phrases = new RegExp(
 /** The text must not hold anything that a user or a target wrote. */
 export function reworded(text: string): string {
     return text.replace(phrases, (phrase) => replacements[phrase] ?? phrase)
+}
+
+/** Says what the `cause` of a host's trouble means. The table lacks only statuses, such as "answers 503". */
+export function causeSentence(cause: string, host: string): string {
+    return (causes[cause]?.sentence ?? `HOST ${reworded(cause)}.`).replace('HOST', () => host)
 }
 
 /** Rewords a diagnosis or a trouble. */

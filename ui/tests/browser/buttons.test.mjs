@@ -110,10 +110,10 @@ test('a search is copied, and follows what has changed', async (t) => {
 
     await post('messages', { topic: 'moving', payload: 'late' })
     await press(page, '1 newer')
-    await says(page, '2 messages, the newest first.')
+    await says(page, '2 messages are shown, the newest first.')
     await post(`messages/${id}/discard`)
     await press(page, 'Search again')
-    await says(page, '1 message, the newest first.')
+    await says(page, '1 message is shown, the newest first.')
 })
 
 test('what is done with all that match names one of two publishers of a URL', async (t) => {

@@ -112,7 +112,7 @@ test('a search is typed with proposals, and is a link', async (t) => {
     await page.keyboard.press('Escape')
     await page.keyboard.press('Enter')
     await page.waitForURL(/messages\?topic=payments&attr.kind=refunded/)
-    await says(page, '20 messages, the newest first.')
+    await says(page, '20 messages are shown, the newest first.')
     const field = page.getByRole('combobox', { name: 'Search', exact: true })
     assert.equal(await field.inputValue(), 'topic:payments attr.kind:refunded')
 
@@ -142,7 +142,7 @@ test('a number is found in payloads, also if a message has it as its id', async 
     const find = page.getByRole('combobox', { name: 'Find a message' })
     await find.fill('7300211')
     await find.press('Enter')
-    await says(page, '1 message, the newest first.')
+    await says(page, '1 message is shown, the newest first.')
     const field = page.getByRole('combobox', { name: 'Search', exact: true })
     assert.equal(await field.inputValue(), '7300211')
     await field.fill(String(id))
@@ -163,7 +163,7 @@ test('a search that finds something asks for nothing else', async (t) => {
     const asked = []
     page.on('request', (made) => asked.push(made.url()))
     await page.goto('messages?topic=payments&attr.kind=refunded')
-    await says(page, '20 messages, the newest first.')
+    await says(page, '20 messages are shown, the newest first.')
     // A busy node gives a page in parts.
     const searches = asked.filter((url) => url.includes('/api/messages?') && !url.includes('&cursor='))
     assert.equal(searches.length, 1, asked.join('\n'))
@@ -176,7 +176,7 @@ test('what was chosen in one search is not in the next', async (t) => {
     await page.getByRole('combobox', { name: 'Search', exact: true }).fill('topic:orders')
     await press(page, 'Find')
     await page.getByRole('cell', { name: 'orders' }).first().waitFor({ state: 'detached' })
-    await says(page, '50 messages, the newest first.')
+    await says(page, '50 messages are shown, the newest first.')
     assert.equal(await page.getByText(/messages? chosen/).count(), 0)
 })
 
@@ -233,7 +233,7 @@ test('a search marks what somebody else has changed', async (t) => {
     const { cluster } = await line('changing', { active: false })
     await publish(cluster, 'changing', Array.from({ length: 60 }, (_, i) => i))
     const page = await visit(t, 'messages?topic=changing&state=pending', { as: 'read' })
-    await says(page, '50 messages, the newest first.')
+    await says(page, '50 messages are shown, the newest first.')
     const { data } = await cluster.api('GET', '/api/messages?topic=changing&limit=3')
     for (const { id } of data) await cluster.api('POST', `/api/messages/${id}/discard`, {})
     await says(page, '3 messages no longer match.')

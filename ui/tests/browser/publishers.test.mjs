@@ -115,7 +115,7 @@ test('the list is filtered by words and by state', async (t) => {
     const page = await visit(t, 'publishers', { as: 'read' })
     const rows = page.getByRole('table', { name: 'Publishers' }).locator('tbody tr')
     await page.getByRole('searchbox').fill('finance')
-    await says(page, /1 publisher found/)
+    await says(page, /found 1 publisher/)
     assert.match(await rows.innerText(), /payments.*ledger.*finance/s)
     await page.getByRole('searchbox').fill('')
     await press(page, 'Paused')

@@ -77,7 +77,7 @@ test('a list of 10,000 publishers is usable', async (t) => {
     const began = Date.now()
     const typed = await work(page, async () => {
         await page.getByRole('searchbox').pressSequentially(filter)
-        await says(page, /11 publishers found/)
+        await says(page, /found 11 publishers/)
     })
     assert.equal(await rows.count(), 11)
     assert.ok(typed.changes < 1000, `a word changed ${typed.changes} nodes`)

@@ -97,10 +97,10 @@ test('a search for strange texts finds them', async (t) => {
     const field = page.getByRole('combobox', { name: 'Search', exact: true })
     await field.fill(`topic:${long} key:"${markup}${rightToLeft}"`)
     await press(page, 'Find')
-    await says(page, '1 message, the newest first.')
+    await says(page, '1 message is shown, the newest first.')
     await page.locator(`a[href="messages/${id}"]`).click()
     await page.getByRole('link', { name: `${markup}${rightToLeft}` }).click()
-    await says(page, '1 message, the newest first.')
+    await says(page, '1 message is shown, the newest first.')
 })
 
 test('the policy refuses what would become HTML, and that is noticed', async (t) => {
