@@ -154,7 +154,7 @@ def test_any_visible_characters_are_a_key(shared, name, key):
 def test_keys_are_taken_as_they_are(shared, name):
     shared.topic(name)
     body = body_of(name, 1)
-    prefix = name[-12:]
+    prefix = "k" + name[-12:]
     ids = {
         send(shared, key, body).json()["id"]
         for key in (prefix, prefix.upper(), prefix + "0", '"' + prefix + '"')
