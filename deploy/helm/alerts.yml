@@ -78,7 +78,7 @@ groups:
         expr: >
           (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.9 * 0.9
           or ((postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.75 * 0.9
-            unless postoffice_retention_min_seconds > 0)
+          unless postoffice_retention_min_seconds > 0)
         for: 10m
         labels:
           severity: ticket
@@ -92,8 +92,8 @@ groups:
           postoffice_disk_room_bytes < postoffice_disk_reserve_bytes / 9
           or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 9
           or ((postoffice_disk_room_bytes < postoffice_disk_reserve_bytes
-              or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 3)
-            unless postoffice_retention_min_seconds > 0)
+          or postoffice_disk_room_bytes < (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / 3)
+          unless postoffice_retention_min_seconds > 0)
           or (postoffice_disk_free_bytes < 2 * postoffice_disk_reserve_bytes unless postoffice_disk_room_bytes)
         for: 5m
         labels:
