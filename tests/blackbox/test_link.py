@@ -505,7 +505,8 @@ def test_links_are_forgotten_by_hand_and_with_their_topic(site, centre, topic, l
     assert links(centre, topic) == []
     assert centre.get("/api/audit?action=topic.forget-link").json()["data"][0]["who"] == "root"
     site.wait_state(site.publish(2, topic)["id"], "delivered")
-    assert stored(centre, topic) == [1, 2] and len(links(centre, topic)) == 1
+    wait_until(lambda: stored(centre, topic) == [1, 2, [1]], "a flagged replay of the first")
+    assert len(links(centre, topic)) == 1
     assert centre.delete(f"/api/topics/{topic}").status == 204
     centre.topic(topic)
     assert links(centre, topic) == []
