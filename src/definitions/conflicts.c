@@ -70,8 +70,8 @@ static void refuse(struct change *change, enum holding what, const char *remedy)
     if (change->refusal != NULL)
         return;
     if (what == HOLDS_NAME)
-        encoder_print(&text, "the name %s belongs to publisher %u of %s", text_of(holder, "name"),
-                      definition_id(holder), text_of(holder, "topic"));
+        encoder_print(&text, "the name %s belongs to publisher %u of the topic %s",
+                      text_of(holder, "name"), definition_id(holder), text_of(holder, "topic"));
     else
         encoder_print(&text, "the target has already been taken by publisher %u",
                       definition_id(holder));
@@ -100,7 +100,8 @@ static void check_holder(struct change *change, enum holding what, const struct 
     if (what == HOLDS_TARGET)
         refuse(change, what, ": first delete or move that publisher, then apply this change");
     else if (json_object_get(pruned, key) != holder)
-        refuse(change, what, ": rename or delete that publisher, or replace it with apply --prune");
+        refuse(change, what,
+               ": rename or delete that publisher, or add --prune to let apply delete it");
     else
         change->takes_pruned_name = true;
     free(key);

@@ -82,7 +82,7 @@ def test_a_dry_run_refuses_what_cannot_be_applied(node, tmp_path):
     node.publisher("https://crm.example/", "other", name="crm")
     for entries, words in (
         ([entry("a", topic="nowhere")], "neither in the file nor in the cluster"),
-        ([entry("a", name="crm")], "belongs to publisher 1 of other"),
+        ([entry("a", name="crm")], "belongs to publisher 1 of the topic other"),
         ([entry("a", name="x"), entry("b", name="x")], "is the same as publishers[0]"),
         ([entry("a", name="12")], "publishers[0].name: is invalid"),
     ):

@@ -323,6 +323,9 @@ static int report_refusals(const struct plan *plan, const json_t *refusals,
             encoder_print(&line, "cannot apply the change for ");
         print_subject(&line, json_text_of(refusal, "subject"),
                       json_string_value(json_object_get(refusal, "name")));
+        /* The plan above has shown the topic and the target of a publisher with a name. */
+        if (terminal_is_output() && json_is_string(json_object_get(refusal, "name")))
+            line.length = strcspn(encoder_text(&line), ":");
         encoder_print(&line, answer.status != 0 ? ":" : terminal_is_output() ? "\n  " : ": ");
         if (answer.status == 0)
             print_text(&line, json_text_of(answer.json, "detail"));

@@ -114,17 +114,18 @@ static bool confirm_name(const struct invocation *invocation, const json_t *body
         return outcome_confirm(
             "The name is invalid. A name can have up to 128 letters, digits, dots, hyphens and "
             "underscores. A name must begin with a letter or digit, and cannot be just a number. "
-            "Create the publisher without a name?");
+            "Leave out the invalid name, and create the publisher anyway?");
     json_t *holder = holder_of_name(invocation, body);
     char *own = definition_key_publisher(body), *other = definition_key_publisher(holder);
     /* The same target makes no second publisher. */
-    bool agreed = holder == NULL || strcmp(own, other) == 0 ||
-                  outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
-                                  "%s to %s. `postoffice publisher change' "
-                                  "can give the existing publisher a new target. Create a second "
-                                  "publisher, without a name?",
-                                  name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
-                                  json_text_of(holder, "target"));
+    bool agreed =
+        holder == NULL || strcmp(own, other) == 0 ||
+        outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
+                        "%s to %s. `postoffice publisher change' "
+                        "can give the existing publisher a new target. Since the name is taken, "
+                        "create the new publisher without a name?",
+                        name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
+                        json_text_of(holder, "target"));
     free(own);
     free(other);
     json_decref(holder);

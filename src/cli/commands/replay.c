@@ -163,8 +163,8 @@ static void show_stopped(const json_t *data)
     if (left > 0)
         outcome_hint(
             "The other %lld messages of the replay will not be sent again. Cancelling "
-            "cannot stop requests that have already begun. If the replay was started before an "
-            "upgrade to 0.6.0, the messages that it had queued by then are still sent.",
+            "cannot stop requests that have already begun. Cancelling also cannot stop messages "
+            "that were queued by a version older than 0.6.0.",
             left);
     warn_of_backlog(data);
 }

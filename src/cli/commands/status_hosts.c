@@ -96,7 +96,7 @@ static json_t *command_for_all(const json_t *host)
     return json_sprintf("postoffice publisher list --host %s", name);
 }
 
-/* Appends "2 publishers have 5 messages waiting for HOST. " and the age of the oldest. */
+/* Appends "Together, 2 publishers have 5 messages waiting for HOST. " and the oldest one's age. */
 static void add_extent(const struct invocation *invocation, struct encoder *out, const json_t *host)
 {
     long long publishers = json_count_of(host, "publishers"),
@@ -106,7 +106,7 @@ static void add_extent(const struct invocation *invocation, struct encoder *out,
                       publisher_label(invocation, json_count_of(host, "publisher")),
                       json_text_of(host, "topic"));
     else
-        encoder_print(out, "%lld publishers have ", publishers);
+        encoder_print(out, "Together, %lld publishers have ", publishers);
     encoder_print(out,
                   is(host, "kind", "dead_letters") ? "failed to deliver %lld message%s to %s. "
                   : is(host, "kind", "ambiguous")

@@ -165,7 +165,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'guarantee',
         label: 'When it is not known whether a message arrived',
-        hint: 'Postoffice cannot know whether a message has arrived after a timeout, a 502 or 504, a broken connection or a crash.',
+        hint: 'If a request ends in a timeout, a 502 or 504, a broken connection or a crash, Postoffice cannot know whether the message arrived.',
         kind: 'choice',
         choices: [
             ['at_least_once', 'Redeliver it, flagged as a possible duplicate'],
@@ -182,7 +182,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'A customer’s publisher cannot send to your internal services. Requests to a customer are never signed with your own secret for incoming webhooks.',
+        hint: 'A customer’s publisher cannot send to your internal services. When a webhook from a service such as GitHub is forwarded to a customer, it is not signed with the secret that you share with that service.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -261,13 +261,13 @@ export const publisherOptions: Option[] = [
     {
         name: 'google_audience',
         label: 'Google audience',
-        hint: 'To deliver to a private Google Cloud Run service, enter the service’s URL. Postoffice then authenticates each request with the node’s Google service account.',
+        hint: 'To deliver to a private Google Cloud Run service, enter the service’s URL. If this field is set, each request carries a Google ID token that proves who sent it.',
         kind: 'text',
     },
     {
         name: 'oauth_token_url',
         label: 'OAuth: token URL',
-        hint: 'Tokens for the target are fetched from this URL, with the OAuth client credentials grant.',
+        hint: 'If the target requires an OAuth access token (client credentials grant), enter the URL that issues the token.',
         kind: 'text',
     },
     {

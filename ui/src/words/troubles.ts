@@ -10,7 +10,7 @@ export function countGrave(list: TroubleList | undefined): number {
     return all.reduce((sum, one) => sum + one.count, 0) - hosts.reduce((sum, one) => sum + one.publishers - 1, 0)
 }
 
-/** Writes "10 publishers have 88 waiting messages". */
+/** Writes "10 publishers have a total of 88 waiting messages". */
 export function extent({ kind, publishers, messages }: HostTrouble): string {
     const what =
         kind === 'dead_letters'
@@ -18,7 +18,7 @@ export function extent({ kind, publishers, messages }: HostTrouble): string {
             : kind === 'ambiguous'
               ? counted(messages, 'ambiguous message')
               : counted(messages, 'waiting message')
-    return `${counted(publishers, 'publisher')} ${publishers === 1 ? 'has' : 'have'} ${what}`
+    return `${counted(publishers, 'publisher')} ${publishers === 1 ? 'has' : 'have a total of'} ${what}`
 }
 
 export function hostPage(host: string): string {

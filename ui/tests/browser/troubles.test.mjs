@@ -70,7 +70,7 @@ test('three broken services are named on the first screen, and each is helped in
     }
     const page = await open(t, cluster.nodes[0].url, '', { viewport: { width: 1280, height: 720 } })
     const items = page.locator('.troubles > li')
-    for (const host of hosts) await items.filter({ hasText: new RegExp(`${host}: .* 10 publishers have 10 `) }).waitFor()
+    for (const host of hosts) await items.filter({ hasText: new RegExp(`${host}: .* 10 publishers have a total of 10 `) }).waitFor()
     const kinds = await items.evaluateAll((all) => all.map((one) => one.getBoundingClientRect().bottom <= 720 && one.dataset.kind))
     assert.deepEqual(kinds, ['publisher_stuck', 'publisher_stuck', 'dead_letters'])
     await says(page, 'And 2 more problems')
