@@ -14,6 +14,7 @@
  * Rows are written at once, not at the end of the entry, because the next command may repeat the
  * request. */
 #include "storage/apply/apply.h"
+#include "storage/db/read_ahead.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
@@ -217,6 +218,23 @@ int idempotency_forget(struct store *store, const struct deferred_write *write, 
 }
 
 /* ---- Requests ---- */
+
+void store_read_ahead(struct store *store, struct slice entry)
+{
+    struct transaction past = {0};
+    struct command command;
+    struct idempotency request;
+    while (read_ahead_is_cold() && command_next(&entry, &command) == 0) {
+        if ((command.flags & COMMAND_KEYED) == 0 ||
+            idempotency_decode(command.idempotency, &request) != 0)
+            continue;
+        if (past.txn == NULL && transaction_begin(store->environment, false, &past, NULL) != 0)
+            return;
+        struct key key = key_of_idempotency(&request);
+        idempotency_index_read_ahead(&store->idempotency_index, &past, key_slice(&key));
+    }
+    transaction_abort(&past);
+}
 
 /* A key of a deleted topic counts as new, because its messages are gone. */
 static bool is_valid(struct store *store, const struct idempotency_row *row)

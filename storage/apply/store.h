@@ -76,6 +76,10 @@ struct command_result {
     uint64_t hashed_from; /* LEVEL: as in struct id_spaces. */
 };
 
+/* Requests the pages of the entry's idempotency keys, if the store is not cached. Apply would wait
+ * for them one by one. */
+void store_read_ahead(struct store *store, struct slice entry);
+
 /* Applies the entry at `index`, beginning a transaction when none is open. An entry at or below the
  * applied index is skipped (count 0). The results, one per command, live in `arena`. Errors are
  * fatal for this node. */

@@ -294,6 +294,8 @@ static int apply_all(struct writer *writer)
     struct queue_item *next;
     int rc = 0;
     queue_take(&writer->todo, &todo);
+    for (next = STAILQ_FIRST(&todo); next != NULL; next = STAILQ_NEXT(next, next))
+        store_read_ahead(writer->store, container_of(next, struct writer_item, link)->entry);
     while ((next = queue_items_pop(&todo)) != NULL) {
         struct writer_item *item = container_of(next, struct writer_item, link);
         /* After a failure, returns the entries without applying them: the caller owns their

@@ -54,7 +54,12 @@ static _Thread_local struct {
     struct scan scans[DATABASE_COUNT + INDEX_DATABASE_END - INDEX_DATABASE_FIRST];
 } thread;
 
-static bool thread_is_cold(void)
+bool read_ahead_is_cold(void)
+{
+    return thread.visits < thread.cold_until;
+}
+
+static void count_visit(void)
 {
     struct rusage usage;
     if (++thread.visits % CHECK_EVERY == 0 && getrusage(RUSAGE_THREAD, &usage) == 0 &&
@@ -62,7 +67,6 @@ static bool thread_is_cold(void)
         thread.reads = usage.ru_majflt + usage.ru_inblock;
         thread.cold_until = thread.visits + COLD_FOR;
     }
-    return thread.visits < thread.cold_until;
 }
 
 /* ---- Finding a record ---- */
@@ -82,7 +86,8 @@ static int node_at(const struct page_header *page, size_t page_bytes, struct sli
     return low;
 }
 
-/* Returns false if the tree is empty or damaged. A tree of one leaf leaves *ret_branch alone. */
+/* Returns false if the tree is empty or damaged. A tree of one leaf leaves *ret_branch alone.
+ * Without `ret_leaf` the leaf is not read. */
 static bool locate(const struct transaction *transaction, enum database database, struct slice key,
                    struct place *ret_branch, struct place *ret_leaf)
 {
@@ -99,15 +104,19 @@ static bool locate(const struct transaction *transaction, enum database database
     mdb_env_info(mdb_txn_env(transaction->txn), &info);
     uint64_t number = tree.root;
     for (int depth = 0; depth < DEPTH_MAX && number <= info.me_last_pgno; depth++) {
+        if (ret_leaf == NULL && depth + 1 == tree.depth)
+            return true;
         /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
         const struct page_header *page = (const void *)(map->start + number * map->page_bytes);
         struct node node;
         if (page->number != number || page->gap_start > map->page_bytes || node_count(page) <= 0)
             return false;
-        *ret_leaf = (struct place){page, node_at(page, map->page_bytes, key)};
-        if (page->flags != PAGE_BRANCH || !node_read(page, map->page_bytes, ret_leaf->index, &node))
+        const struct place at = {page, node_at(page, map->page_bytes, key)};
+        if (ret_leaf != NULL)
+            *ret_leaf = at;
+        if (page->flags != PAGE_BRANCH || !node_read(page, map->page_bytes, at.index, &node))
             return page->flags == PAGE_LEAF;
-        *ret_branch = *ret_leaf;
+        *ret_branch = at;
         number = node_child(&node);
     }
     return false;
@@ -150,6 +159,14 @@ static void request_nodes(const struct page_map *map, const struct page_header *
             end++;
         request(map, numbers[begin], numbers[end - 1] - numbers[begin] + 1);
     }
+}
+
+void read_ahead_key(const struct transaction *transaction, enum database database, struct slice key)
+{
+    struct place branch = {0};
+    if (transaction->map->bytes > 0 && locate(transaction, database, key, &branch, NULL) &&
+        branch.page != NULL)
+        request_nodes(transaction->map, branch.page, branch.index, branch.index);
 }
 
 /* ---- Scans ---- */
@@ -207,7 +224,8 @@ void read_ahead(const struct transaction *transaction, enum database database, s
     if (map->bytes == 0 || (mapped && page == scan->last_page))
         return;
     scan->last_page = page;
-    bool cold = thread_is_cold();
+    count_visit();
+    bool cold = read_ahead_is_cold();
     if (mapped && value.length > (cold ? 1 : GAP_MAX) * (size_t)map->page_bytes)
         request(map, (page - map->start) / map->page_bytes,
                 overflow_pages(map, MIN(value.length, BOUND_RECORD_BYTES)));

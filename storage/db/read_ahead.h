@@ -14,4 +14,10 @@
 void read_ahead(const struct transaction *transaction, enum database database, struct slice key,
                 struct slice value);
 
+/* Returns whether this thread has lately read from the disk. */
+bool read_ahead_is_cold(void);
+/* Requests the leaf of a key, so that several lookups wait for the disk together. */
+void read_ahead_key(const struct transaction *transaction, enum database database,
+                    struct slice key);
+
 #endif

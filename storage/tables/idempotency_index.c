@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/serialize.h"
+#include "storage/db/read_ahead.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -185,6 +186,13 @@ static int follow(struct transaction *transaction, struct slice key, uint64_t un
     struct key time_key = key_of_idempotency_time(until_ms, key);
     int rc = row_get(transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key), row, error);
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+void idempotency_index_read_ahead(const struct idempotency_index *index,
+                                  const struct transaction *transaction, struct slice key)
+{
+    struct key bucket = key_of_bucket(hash_of(index, key));
+    read_ahead_key(transaction, DATABASE_IDEMPOTENCY_HASH, key_slice(&bucket));
 }
 
 int idempotency_index_find(const struct idempotency_index *index, struct transaction *transaction,

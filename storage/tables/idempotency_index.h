@@ -59,6 +59,9 @@ void idempotency_index_close(struct idempotency_index *index);
 void idempotency_index_add(struct idempotency_index *index, struct slice key, uint64_t until_ms);
 /* Returns whether the key may have been added since the last commit that has ended. */
 bool idempotency_index_may_be_recent(const struct idempotency_index *index, struct slice key);
+/* Requests the page that idempotency_index_find() will read. */
+void idempotency_index_read_ahead(const struct idempotency_index *index,
+                                  const struct transaction *transaction, struct slice key);
 /* Finds a key in either table. A row of `idem` that is lost to damage is zeroed. Errors:
  * ERR_NOT_FOUND. */
 int idempotency_index_find(const struct idempotency_index *index, struct transaction *transaction,

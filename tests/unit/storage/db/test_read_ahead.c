@@ -3,6 +3,7 @@
 #include "tests/unit/storage/fixture.h"
 
 #include "storage/db/pages.h"
+#include "storage/db/read_ahead.h"
 #include "storage/db/record.h"
 
 #include <fcntl.h>
@@ -171,6 +172,22 @@ static void test_lookups_request_next_to_nothing(void **state)
     assert_in_range(disk.asked_count, 0, disk.read_count / 5);
 }
 
+static void test_an_announced_lookup_does_not_wait(void **state)
+{
+    struct transaction transaction;
+    (void)state;
+    for (int i = 0; i < 200; i++) {
+        uint32_t number = random_below(&random_state, RECORDS);
+        struct key key = key_of_u64(number);
+        begin(&transaction, false);
+        read_ahead_key(&transaction, DATABASE_DELIVERY, key_slice(&key));
+        assert_int_equal(disk.asked_count, 1);
+        get(&transaction, DATABASE_DELIVERY, number);
+        assert_int_equal(disk.waits, 0);
+        transaction_abort(&transaction);
+    }
+}
+
 static void test_a_large_value_is_requested_whole(void **state)
 {
     struct transaction transaction;
@@ -198,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_a_scan_that_skips_records_seldom_waits),
         cmocka_unit_test(test_deleting_in_order_requests_what_reading_does),
         cmocka_unit_test(test_lookups_request_next_to_nothing),
+        cmocka_unit_test(test_an_announced_lookup_does_not_wait),
         cmocka_unit_test(test_a_large_value_is_requested_whole),
         cmocka_unit_test(test_a_cached_file_gets_no_requests),
     };
