@@ -16,13 +16,14 @@
 #include "base/bounds.h"
 #include "base/memory.h"
 #include "base/page_cache.h"
-#include "storage/db/pages.h"
+#include "storage/db/page_layout.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -302,26 +303,33 @@ void environment_close(struct environment *environment)
     free(environment);
 }
 
-/* The rows of LMDB's list of free pages are {count, page numbers}. */
-static int count_free_pages(MDB_txn *txn, uint64_t *ret_pages)
+/* Counts the pages of all trees; the others are free. Reading the list of free pages instead would
+ * hold up apply whenever that list is long and not cached. */
+static int count_used_pages(const struct environment *environment, MDB_txn *txn,
+                            uint64_t *ret_pages)
 {
+    const MDB_dbi own[] = {0, environment->map.names}; /* LMDB's two trees. */
     MDB_cursor *cursor;
-    MDB_val key;
     MDB_val value;
-    uint64_t pages = 0;
-    int rc = mdb_cursor_open(txn, 0, &cursor);
+    uint64_t pages = META_PAGES;
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
+        MDB_stat stat;
+        int rc = mdb_stat(txn, own[i], &stat);
+        if (rc != 0)
+            return rc;
+        pages += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
+    }
+    int rc = mdb_cursor_open(txn, environment->map.names, &cursor);
     if (rc != 0)
         return rc;
-    while ((rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
-        size_t count;
-        memcpy(&count, value.mv_data, sizeof count);
-        pages += count;
+    while ((rc = mdb_cursor_get(cursor, &(MDB_val){0}, &value, MDB_NEXT)) == 0) {
+        struct tree tree = {0};
+        memcpy(&tree, value.mv_data, MIN(value.mv_size, sizeof tree));
+        pages += tree.page_counts[0] + tree.page_counts[1] + tree.page_counts[2];
     }
     mdb_cursor_close(cursor);
-    if (rc != MDB_NOTFOUND)
-        return rc;
     *ret_pages = pages;
-    return 0;
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
 static uint64_t allocated_behind(MDB_env *env, uint64_t file_bytes)
@@ -341,18 +349,19 @@ int environment_space(struct environment *environment, struct store_space *ret_s
     MDB_txn *txn;
     MDB_envinfo info;
     MDB_stat stat;
-    uint64_t free_pages = 0;
+    uint64_t used_pages = 0;
+    /* First, so that the pages of a commit in between are not taken for free ones. */
+    mdb_env_info(environment->env, &info);
     int rc = mdb_txn_begin(environment->env, NULL, MDB_RDONLY, &txn);
     if (rc != 0)
         return environment_error(error, rc, "measure the store");
-    rc = count_free_pages(txn, &free_pages);
+    rc = count_used_pages(environment, txn, &used_pages);
     mdb_txn_abort(txn);
     if (rc != 0)
         return environment_error(error, rc, "measure the store");
-    mdb_env_info(environment->env, &info);
     mdb_env_stat(environment->env, &stat);
-    ret_space->file_bytes = (info.me_last_pgno + 1) * stat.ms_psize;
-    ret_space->reusable_bytes = free_pages * stat.ms_psize;
+    ret_space->file_bytes = MAX(info.me_last_pgno + 1, used_pages) * stat.ms_psize;
+    ret_space->reusable_bytes = ret_space->file_bytes - used_pages * stat.ms_psize;
     ret_space->reserved_bytes = allocated_behind(environment->env, ret_space->file_bytes);
     ret_space->map_bytes = info.me_mapsize;
     return 0;

@@ -52,7 +52,7 @@ void page_map_locate(struct page_map *map, const void *key)
     const uint8_t *page = (const uint8_t *)key - (uintptr_t)key % map->page_bytes;
     /* The larger pages of another machine are not aligned in memory. */
     if (map->page_bytes > sysconf(_SC_PAGESIZE))
-        *map = (struct page_map){0};
+        *map = (struct page_map){.names = map->names};
     else
         map->start = (uintptr_t)page - number_at(page) * map->page_bytes;
 }
