@@ -114,7 +114,7 @@ static int take_out(struct invocation *invocation)
 {
     if (outcome_is_interactive() && !flag_given(invocation, "force") &&
         !confirm_removal(invocation)) {
-        fputs("nothing was removed\n", stderr);
+        fputs("nothing was removed, because you did not confirm\n", stderr);
         return STATUS_FAILED;
     }
     struct encoder path = path_of("/api/cluster/members/", argument_at(invocation, 0));

@@ -158,7 +158,7 @@ static bool confirm(const struct invocation *invocation, struct client *client)
                         count.messages == 1 ? "" : "s",
                         is_of_all_topics(invocation) ? " in all topics" : ""))
         return true;
-    fputs("nothing was erased\n", stderr);
+    fputs("nothing was erased, because you did not confirm\n", stderr);
     return false;
 }
 

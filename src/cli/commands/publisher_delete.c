@@ -54,7 +54,7 @@ static int delete_carefully(const struct invocation *invocation, struct client *
 {
     enum verdict verdict = ask(invocation, client, path);
     if (verdict == KEEP)
-        fputs("nothing was deleted\n", stderr);
+        fputs("nothing was deleted, because you did not confirm\n", stderr);
     if (verdict != NOTHING_TO_LOSE)
         return verdict == KEEP ? STATUS_FAILED : STATUS_CONTINUE;
     struct encoder settled = publisher_path(invocation, "?if_settled=true");

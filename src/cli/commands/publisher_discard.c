@@ -52,7 +52,7 @@ int discard_ask(const struct invocation *invocation, struct client *client, cons
                 complete ? "" : "at least ", count, publisher_argument_label(invocation),
                 agreed < 0 ? "" : " now");
         if (!outcome_confirm("Discard these messages without delivering them?")) {
-            fputs("nothing was discarded\n", stderr);
+            fputs("nothing was discarded, because you did not confirm\n", stderr);
             return STATUS_FAILED;
         }
         if (!complete || !outcome_is_interactive())

@@ -141,7 +141,7 @@ static int create(struct invocation *invocation)
         json_object_set_new(body, "type", json_string("http"));
     json_object_set_new(body, "active", json_boolean(!flag_given(invocation, "paused")));
     if (outcome_is_interactive() && !confirm_name(invocation, body)) {
-        fputs("nothing was created\n", stderr);
+        fputs("nothing was created, because you did not confirm\n", stderr);
         json_decref(body);
         return STATUS_FAILED;
     }

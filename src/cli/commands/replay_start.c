@@ -166,7 +166,7 @@ static int confirm(const struct invocation *invocation, const json_t *sum, const
     encoder_close(&counted);
     encoder_close(&by);
     if (!agreed)
-        fputs("nothing was sent\n", stderr);
+        fputs("nothing was sent, because you did not confirm\n", stderr);
     return agreed ? STATUS_CONTINUE : STATUS_FAILED;
 }
 

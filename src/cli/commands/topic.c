@@ -386,7 +386,7 @@ static int delete (struct invocation *invocation)
     if (losses.length > 0 && !needs_force && !flag_given(invocation, "force") &&
         !outcome_confirm("Topic %s has %s. Delete the topic and its messages?",
                          argument_at(invocation, 0), encoder_text(&losses))) {
-        fputs("nothing was deleted\n", stderr);
+        fputs("nothing was deleted, because you did not confirm\n", stderr);
     } else {
         struct encoder path = path_of(invocation);
         flag_query(invocation, &path);

@@ -175,7 +175,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'filter',
         label: 'Filter',
-        hint: 'Only messages that match the filter are sent. To match the beginning of a value, write {"prefix": "order."}. To exclude a value, write {"not": "test"}.',
+        hint: 'Only messages that match the filter are sent. For example, {"attributes": {"type": {"prefix": "order."}}} sends the messages whose attribute “type” begins with “order.”, and {"attributes": {"type": {"not": "test"}}} sends all but those of the type “test”.',
         kind: 'json',
         example: '{"attributes": {"kind": ["created", "paid"]}}',
     },
@@ -402,8 +402,8 @@ export const topicOptions: Option[] = [
     },
     {
         name: 'inbox_challenge',
-        label: 'Value to send back',
-        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer that holds the sender’s verification code.',
+        label: 'Location of the URL test code',
+        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer in which the sender puts that code.',
         kind: 'text',
         usual: 'none',
         shown: ({ inbox = '' }) => inbox !== '',
