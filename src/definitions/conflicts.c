@@ -98,7 +98,9 @@ static void check_holder(struct change *change, enum holding what, const struct 
         return;
     char *key = definition_key_publisher(holder);
     if (what == HOLDS_TARGET)
-        refuse(change, what, ": first delete or move that publisher, then apply this change");
+        refuse(change, what,
+               ", and two publishers of one topic cannot share a URL: first delete that publisher "
+               "or change its target");
     else if (json_object_get(pruned, key) != holder)
         refuse(change, what,
                ": rename or delete that publisher, or add --prune to let apply delete it");

@@ -320,7 +320,7 @@ static int report_refusals(const struct plan *plan, const json_t *refusals,
                                       .json = json_object_get(refusal, "problem")};
         struct encoder line = {0};
         if (terminal_is_output())
-            encoder_print(&line, "cannot apply the change for ");
+            encoder_print(&line, "cannot apply the file's entry for ");
         print_subject(&line, json_text_of(refusal, "subject"),
                       json_string_value(json_object_get(refusal, "name")));
         /* The plan above has shown the topic and the target of a publisher with a name. */

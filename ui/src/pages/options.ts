@@ -428,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Poll for unpublished messages',
-        hint: 'Every 30 seconds, Postoffice asks your application for messages that the application has failed to publish.',
+        hint: 'Choose this option if your application saves the messages that it could not publish, and lists them at the origin host’s URL. Postoffice fetches that list every 30 seconds, and publishes the messages in it.',
         kind: 'switch',
         first: true,
     },

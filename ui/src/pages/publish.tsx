@@ -140,7 +140,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 />
                 <TextField
                     label="Key"
-                    hint="Messages with the same key can be delivered in order."
+                    hint="Messages with the same key are delivered in order by publishers that are set to order by key."
                     fault={faultOf(problem, '/key')}
                     value={key}
                     onChange={setKey}

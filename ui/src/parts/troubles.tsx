@@ -96,7 +96,8 @@ function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => v
                 </b>
                 {isOne ? ` (${name == null ? `topic ${trouble.topic}` : `${term('publisher')} ${name}`})` : ''}
             </a>
-            : {term(isOne ? trouble.text : causeSentence(trouble.cause, 'this host').replace(/^t/, 'T'))} {term(extent(trouble))}.
+            : {term(isOne ? trouble.text : causeSentence(trouble.cause, 'this host').replace(/^t/, 'T'))}
+            {isOne && trouble.kind === 'dead_letters' ? '' : ` ${term(extent(trouble))}.`}
             {trouble.since === null ? '' : ` The oldest message has waited for ${ageOf(trouble.since)}.`}
         </Item>
     )
