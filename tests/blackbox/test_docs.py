@@ -257,7 +257,7 @@ def test_replays(node):
         wait_until(lambda: publisher(node)["dead"] == 1, "it is a dead letter")
         node.run("postoffice publisher change 1 --target http://127.0.0.1:8000/")
 
-    dead, since, filtered, discard = blocks("docs/replays.md")
+    dead, by_http, since, filtered, discard = blocks("docs/replays.md")
     _, heard = node.start("postoffice listen 8001 --status 400")
     wait_until(lambda: "listening" in heard(), "the receiver is up")
     make_dead_letter()
@@ -268,6 +268,10 @@ def test_replays(node):
     wait_until(lambda: publisher(node)["discarded"] == 1, "it is discarded")
     node.run(since)
     wait_until(lambda: publisher(node)["delivered"] == 2, "a replay by time takes every state")
+    make_dead_letter()
+    listed, _ = json.JSONDecoder().raw_decode(node.run(replace(by_http, curl="curl -s")))
+    assert [message["state"] for message in listed["data"]] == ["dead"]
+    wait_until(lambda: publisher(node)["delivered"] == 3, "it is replayed by HTTP")
 
 
 def test_api(node):
