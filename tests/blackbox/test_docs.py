@@ -209,11 +209,19 @@ def test_readme_and_the_failover_of_the_tutorial(machine, tmp_path_factory):
 
 def test_publish(node):
     # test_docs_programs.py runs the sample client and the outbox.
-    single, repeated, _, bulk, batch, _ = blocks("docs/publish.md")
+    single, repeated, _, bulk, batch, *_ = blocks("docs/publish.md")
     assert '{"id":1,"public_id":"msg_' in node.run(single)
     assert len(set(re.findall(r"msg_\w+", node.run(repeated + repeated)))) == 1
     assert '{"result":[3,4]}' in node.run(bulk)
     assert node.run(batch).count("public_id") == 2
+
+
+def test_an_application_tests_twice_beside_another_node_and_leaves_nothing(node):
+    *_, start, test, stop = blocks("docs/publish.md")
+    before = node.run("ls /tmp; pgrep postoffice")
+    assert node.run(start + test + test + stop).count('{"order": 42}\n') == 2
+    assert node.run("ls /tmp; pgrep postoffice") == before
+    assert publisher(node)["delivered"] == 0
 
 
 def test_a_receiver_that_is_registered_by_http_gets_the_message(machine):
@@ -381,8 +389,12 @@ def test_customers(machine):
     filled = {"TOKEN": token, "https://acme.example": "http://127.0.0.1:8000"}
     assert "whsec_" in machine.run(replace(subscribe, **filled))
     machine.run(as_admin + publish)
-    wait_until(lambda: '{"order": 42}' in received(), "it arrives")
+    wait_until(lambda: '{"type": "order.paid", "order": 42}' in received(), "it has its type")
     assert '"token":"po_' in machine.run(as_admin + portal)
+
+    # A customer without an endpoint is sent twice its quota, and no message is refused.
+    machine.run(as_admin + replace(set_up, acme="idle", **{"100MiB": "10KiB"}))
+    machine.run(as_admin + f"""postoffice send -t idle '"{"x" * 2048}"'\n""" * 10)
 
 
 def test_targets(machine):

@@ -56,7 +56,7 @@ def test_migrate(machine):
 
 
 def test_the_outbox_is_relayed_once(machine):
-    _, _, publish, _, _, outbox = blocks("docs/publish.md")
+    _, _, publish, _, _, outbox, *_ = blocks("docs/publish.md")
     shutil.copytree(ROOT / "docs/senders", machine.home / "docs/senders")
     machine.run(
         "cd /tmp; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; mkdir -m 777 sockets;"
