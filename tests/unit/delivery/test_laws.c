@@ -1,4 +1,4 @@
-/* The laws of docs/edge-cases.md, before receivers that are generated from a seed.
+/* The laws of tests/README.md, before receivers that are generated from a seed.
  *
  * A seed chooses a publisher, its traffic, and a receiver that goes through several phases of
  * trouble. After some of them it is well again; others follow each other directly.
