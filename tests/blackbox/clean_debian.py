@@ -84,7 +84,11 @@ class CleanDebian:
         assert node.poll() is None, log.read_text()[-4000:]
         _, received = self.start(receive)
         wait_until(lambda: listens(8000), "the receiver listens")
-        self.run(send)
+        # Installing curl there would bring the libraries that the archive must do without.
+        before, curl, after = re.split(r"(?m)^(curl (?:.*\\\n)*.*)\n", send)
+        self.run(before)
+        subprocess.run(["bash", "-c", curl], check=True, timeout=MINUTES)
+        self.run(f"cd {folder}; {after}")
         wait_until(lambda: '{"hello": "world"}' in received.read_text(), "it arrives")
         self.end_all()
 

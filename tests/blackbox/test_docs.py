@@ -70,7 +70,7 @@ def anchors(page):
 
 def test_links_lead_somewhere():
     for page in [*ROOT.glob("*.md"), *(ROOT / "docs").glob("*.md"), ROOT / "tests/README.md"]:
-        for link in re.findall(r"\]\(([^)\s:]+)\)", page.read_text()):
+        for link in re.findall(r'(?:\]\(|<img src=")([^)"\s:]+)[)"]', page.read_text()):
             name, _, anchor = link.partition("#")
             target = page.parent / name if name else page
             assert target.exists(), f"{page.name}: {link}"
