@@ -23,12 +23,13 @@ if(POSTOFFICE_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
     set(CMAKE_RANLIB ${CMAKE_C_COMPILER_RANLIB})
 endif()
+include(cmake/hardening.cmake)
 include(cmake/dependencies.cmake)
 
 add_library(project_options INTERFACE)
 target_include_directories(project_options INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_options(project_options INTERFACE -Wall -Wextra -Wshadow -Wconversion
-    -fno-strict-aliasing -fstack-protector-strong)
+    -fno-strict-aliasing -Wformat-security)
 target_compile_definitions(project_options INTERFACE _GNU_SOURCE
     POSTOFFICE_VERSION="${PROJECT_VERSION}")
 if(POSTOFFICE_SANITIZE)

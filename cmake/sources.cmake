@@ -15,8 +15,7 @@ function(add_foreign_library name folder)
     add_library(${name} STATIC ${ARGN})
     target_include_directories(${name} SYSTEM PUBLIC ${unpacked}/${folder}/include)
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE _FILE_OFFSET_BITS=64)
-    target_compile_options(${name} PRIVATE -w -fno-strict-aliasing -fstack-protector-strong
-        -fstack-clash-protection $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=2>)
+    target_compile_options(${name} PRIVATE -w -fno-strict-aliasing)
     if(POSTOFFICE_SANITIZE)
         target_compile_options(${name} PRIVATE -fsanitize=${POSTOFFICE_SANITIZE}
             -fno-omit-frame-pointer -fno-sanitize-recover=all)

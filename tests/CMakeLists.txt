@@ -1,4 +1,8 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+# cmocka 2 deprecates assertions whose successors cmocka 1 lacks.
+if(CMOCKA_VERSION VERSION_GREATER_EQUAL 2)
+    target_compile_options(PkgConfig::CMOCKA INTERFACE -Wno-deprecated-declarations)
+endif()
 
 # Each change also runs these under the sanitizer, since they handle untrusted bytes. The others
 # do so nightly: the simulation takes their code there for less.
@@ -21,7 +25,8 @@ function(unit_tests folder)
         set(linked ${folder}_tests)
     endif()
     # They take longer to optimize than to run.
-    set_source_files_properties(${tests} PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O0>)
+    set_source_files_properties(${tests} PROPERTIES
+        COMPILE_OPTIONS "$<$<CONFIG:Release>:-O0;-U_FORTIFY_SOURCE>")
     foreach(source ${tests})
         get_filename_component(name ${source} NAME_WE)
         add_executable(${folder}_${name} ${source})

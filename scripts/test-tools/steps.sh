@@ -77,13 +77,24 @@ run() {
 step() { run step "$@"; }
 tests() { run tests "$@"; }
 
+# Only the gate makes warnings errors, because other compilers and libraries have other warnings.
+# The folder keeps that setting, since each change of it compiles everything again.
+configure() { # $1: the preset
+    local strict=CMAKE_COMPILE_WARNING_AS_ERROR
+    if [ -n "${POSTOFFICE_WERROR:-}" ] && ! grep -qsx "$strict:.*=ON" "build-$1/CMakeCache.txt"; then
+        cmake --preset "$1" "-D$strict=ON"
+    else
+        [ "build-$1/build.ninja" -nt CMakePresets.json ] || cmake --preset "$1"
+    fi
+}
+
 build() { # $1: the preset, then the targets; none: all
     local preset=$1
     shift
     mkdir -p "build-$preset"
     # Two runs may want the same folder.
     {
-        flock 9 && { [ "build-$preset/build.ninja" -nt CMakePresets.json ] || cmake --preset "$preset"; } &&
+        flock 9 && configure "$preset" &&
             cmake --build "build-$preset" -j "$(nproc)" ${1:+--target "$@"}
     } 9>"build-$preset/lock"
 }
