@@ -140,9 +140,15 @@ add_layer(api src/api join origin events leader replication http targets deliver
     raftlog storage base)
 
 add_layer(node src/node api cli)
+if(POSTOFFICE_SANITIZE)
+    set_source_files_properties(src/node/signal_stack.c PROPERTIES
+        COMPILE_DEFINITIONS POSTOFFICE_SANITIZED)
+endif()
 
 add_executable(postoffice src/main.c)
-target_link_libraries(postoffice PRIVATE node)
+target_link_libraries(postoffice PRIVATE node ${CMAKE_DL_LIBS})
+# A crash logs this hash, by which scripts/backtrace finds the symbols.
+target_link_options(postoffice PRIVATE LINKER:--build-id=sha1)
 
 # The program writes its manual page and completions from its --help texts.
 function(add_generated_doc output)

@@ -35,8 +35,8 @@ static int serve(struct invocation *invocation)
         return STATUS_USAGE;
     }
     logger_setup(settings.log_level, settings.log_format);
+    crash_log_set_format(settings.log_format);
     logger_start_thread();
-    crash_log_setup();
     settings_warn();
     tune_heap();
     bool again = false;
@@ -117,6 +117,7 @@ static void occupy_standard_streams(void)
 int main(int argc, char **argv)
 {
     occupy_standard_streams();
+    crash_log_setup();
     process_save_arguments(argc, argv);
     settings_init();
     if (argc == 2 && strcmp(argv[1], "--version") == 0)

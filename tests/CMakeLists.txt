@@ -85,9 +85,10 @@ foreach(call rename unlink remove mkdir fsync renameat store_commit store_sync
 endforeach()
 # Modules of the program itself that need no more than this.
 add_library(program_logic STATIC ${CMAKE_SOURCE_DIR}/src/node/node_id.c
+    ${CMAKE_SOURCE_DIR}/src/node/crash_line.c ${CMAKE_SOURCE_DIR}/src/node/loaded_files.c
     ${CMAKE_SOURCE_DIR}/src/node/unknown_variables.c)
 target_link_libraries(program_logic PUBLIC storage PkgConfig::UV)
-unit_tests(node program_logic)
+unit_tests(node program_logic PkgConfig::JANSSON)
 unit_tests(events events)
 unit_tests(definitions definitions)
 unit_tests(cli cli)
