@@ -93,7 +93,7 @@ class Project:
     def ran(self):
         return sorted((self.root / "runs").read_text().split())
 
-    def test(self, *arguments):
+    def test(self, *arguments, **more):
         """Returns the exit code and the output."""
         self.runs += 1
         results = self.root / f"results-{self.runs}"
@@ -102,7 +102,7 @@ class Project:
         variables = {name: text for name, text in os.environ.items() if not name.startswith(ours)}
         done = subprocess.run(
             ["scripts/test", *arguments], cwd=self.root, text=True, timeout=3 * PATIENCE,
-            env={**variables, "POSTOFFICE_RESULTS": str(results), "POSTOFFICE_JOBS": "1"},
+            env={**variables, "POSTOFFICE_RESULTS": str(results), "POSTOFFICE_JOBS": "1", **more},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
         )  # fmt: skip
         print(done.stdout)
@@ -193,6 +193,15 @@ def test_a_unit_test_is_rerun_only_after_a_real_time_out_and_no_crash(project, f
     code, output = project.test(project.write("tests/unit/raft/test_sample.c", UNIT % fault))
     assert code == (0 if rerun else 1)
     assert f"raft/test_sample {'passed when rerun' if rerun else '(no rerun'}" in output
+
+
+def test_a_warning_is_an_error_only_in_the_gate(project):
+    project.write("CMakeLists.txt", PROJECT + UNIT_PROJECT)
+    file = project.write("tests/unit/raft/test_sample.c", "#warning outdated" + UNIT % "")
+    assert project.test(file)[0] == 0
+    code, output = project.test(file, POSTOFFICE_WERROR="yes")
+    assert code == 1 and "outdated [-Werror" in output
+    assert "POSTOFFICE_WERROR=yes" in (ROOT / ".ci/run").read_text()
 
 
 @pytest.mark.parametrize(
