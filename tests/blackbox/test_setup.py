@@ -1,17 +1,19 @@
 """scripts/setup, scripts/sources and CMake on machines that lack something."""
 
+import fcntl
 import hashlib
 import http.server
 import os
 import shutil
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import unquote
 
 import pytest
 
-from node import PATIENCE, ROOT
+from node import PATIENCE, ROOT, wait_until
 
 RAFT = "raft_0.22.1.orig.tar.gz"
 CODENAME = subprocess.run(
@@ -191,6 +193,47 @@ def test_the_output_of_a_failed_installation_is_shown(lacking):
     done = lacking.setup()
     assert done.returncode == 1
     assert "the disk is full\nsetup: cannot install liblmdb-dev" in done.stderr
+
+
+def use_real_apt(machine):
+    """In a root of its own, where LMDB counts as installed. Returns that root."""
+    here, root = machine.folder, machine.folder / "root"
+    for name in ("etc/apt", "var/lib/dpkg", "var/lib/apt/lists", "var/cache/apt/archives"):
+        (root / name).mkdir(parents=True)
+    (root / "var/lib/dpkg/status").write_text(
+        "Package: liblmdb-dev\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
+    )
+    (root / "apt.conf").write_text(f'Dir "{root}";\n')
+    machine.manager("apt-get")
+    machine.program(
+        "apt-get",
+        f'APT_CONFIG={root}/apt.conf PATH=/usr/bin apt-get "$@" || exit\n'
+        f'case "$*" in *install*) cp {here}/lmdb.absent {here}/lmdb.pc; esac',
+    )
+    return root
+
+
+@pytest.mark.parametrize("lock", ["apt/lists/lock", "dpkg/lock-frontend", "dpkg/lock"])
+def test_setup_waits_for_a_lock_of_apt_and_says_so_once(lacking, lock):
+    path, pauses = use_real_apt(lacking) / "var/lib" / lock, lacking.folder / "pauses"
+    pauses.touch()
+    lacking.program("sleep", f"echo >>{pauses}; {shutil.which('sleep')} 0.1")
+    with ThreadPoolExecutor() as pool, path.open("w") as held:
+        fcntl.lockf(held, fcntl.LOCK_EX)
+        setup = pool.submit(lacking.setup)
+        wait_until(lambda: setup.done() or len(pauses.read_text()) >= 2, "it has tried twice")
+    done = setup.result()
+    assert done.returncode == 0, done.stderr
+    _, waiting = done.stderr.splitlines()
+    assert waiting.startswith("setup: waiting") and f"process {os.getpid()}" in waiting
+
+
+def test_setup_gives_up_on_a_lock_that_stays(lacking):
+    lacking.manager("apt-get")
+    lacking.program("apt-get", "echo E: Could not get lock /var/lib/dpkg/lock; exit 100")
+    lacking.program("sleep", "true")
+    done = lacking.setup()
+    assert done.returncode == 1 and "apt is still in use: Could not get lock" in done.stderr
 
 
 def test_without_a_package_manager_it_is_named_and_installing_helps(lacking):
