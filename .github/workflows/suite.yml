@@ -27,19 +27,19 @@ jobs:
       options: --privileged --init --volume /dev:/dev
     steps:
       - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 24
       # For kubectl and helm.
       - run: apt-get -qq install --no-install-recommends curl bzip2
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: ${{ inputs.command }}
       - if: inputs.keep-packages
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: ${{ inputs.runner }}
           path: packages/*/
@@ -50,7 +50,7 @@ jobs:
         env:
           COMMAND: ${{ inputs.command }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ env.NAME }}-${{ inputs.runner }}-${{ github.run_attempt }}
           path: /tmp/postoffice-test.*
