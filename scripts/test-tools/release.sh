@@ -73,19 +73,20 @@ suite_manifests() {
 build_newest() {
     local newest
     newest=$(from_conda newest gcc cmake pkg-config libcurl c-ares libuv 'lmdb<1' jansson xxhash \
-        zlib openssl) || return
+        zlib openssl 'cmocka>=2') || return
     # LMDB itself has no such file; distributions add one.
     printf '%s\n' 'Name: lmdb' 'Description: LMDB' "Libs: -L$newest/lib -llmdb" \
         "Version: $("$newest/bin/mdb_stat" -V | grep -oE '[0-9]+(\.[0-9]+)+')" \
         "Cflags: -I$newest/include" >"$newest/lib/pkgconfig/lmdb.pc"
     PATH=$newest/bin:$PATH PKG_CONFIG_LIBDIR=$newest/lib/pkgconfig \
         cmake --fresh -B build-newest -G Ninja "-DCMAKE_C_COMPILER=$newest/bin/gcc" \
-        "-DCMAKE_PREFIX_PATH=$newest" -DCMAKE_COMPILE_WARNING_AS_ERROR=ON &&
-        ninja -C build-newest -j "$(nproc)" postoffice
+        "-DCMAKE_PREFIX_PATH=$newest" -DCMAKE_COMPILE_WARNING_AS_ERROR=ON -DPOSTOFFICE_TESTS=ON &&
+        ninja -C build-newest -j "$(nproc)"
 }
 
 suite_newest() {
     step "build with the newest compiler and libraries" build_newest || return
+    tests "unit tests with the newest libraries" unit_tests newest 6 -LE simulation
     tests "black box with the newest libraries" black_box newest 4 -m libraries tests/blackbox
 }
 
