@@ -7,12 +7,18 @@ COPY scripts/setup scripts/sources scripts/mirror scripts/
 RUN apt-get -qq update && apt-get -qq upgrade && scripts/setup build
 COPY . .
 RUN cmake -B build -DPOSTOFFICE_LTO=ON && cmake --build build -j "$(nproc)" \
+    && mkdir -p /symbols \
+    && objcopy --only-keep-debug --compress-debug-sections build/postoffice /symbols/image.debug \
     && cmake --install build --strip --prefix /image/usr/local \
     && scripts/bundle image /image \
     && echo 'postoffice:x:999:999::/data:/' >/image/etc/passwd \
     && echo 'postoffice:x:999:' >/image/etc/group \
     && install -d -o 999 -g 999 /image/data && install -d -m 1777 /image/tmp \
     && chroot /image /usr/local/bin/postoffice version
+
+# For scripts/backtrace: docker build --target symbols --output ../symbols .
+FROM scratch AS symbols
+COPY --from=build /symbols /
 
 FROM scratch
 COPY --from=build /image /
