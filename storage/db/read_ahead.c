@@ -20,7 +20,9 @@ enum {
     REQUEST_BYTES = 128 * 1024,
     /* In pages visited: how often the thread's counters are read, and how long a read counts. */
     CHECK_EVERY = 32,
-    COLD_FOR = 4096,
+    COLD_PER_READ = 128,
+    COLD_MAX = 4096,
+    BLOCKS_PER_PAGE = 8,
 };
 
 /* A node of a page. */
@@ -62,11 +64,12 @@ bool read_ahead_is_cold(void)
 static void count_visit(void)
 {
     struct rusage usage;
-    if (++thread.visits % CHECK_EVERY == 0 && getrusage(RUSAGE_THREAD, &usage) == 0 &&
-        usage.ru_majflt + usage.ru_inblock != thread.reads) {
-        thread.reads = usage.ru_majflt + usage.ru_inblock;
-        thread.cold_until = thread.visits + COLD_FOR;
-    }
+    if (++thread.visits % CHECK_EVERY != 0 || getrusage(RUSAGE_THREAD, &usage) != 0)
+        return;
+    long reads = usage.ru_majflt + usage.ru_inblock / BLOCKS_PER_PAGE;
+    uint64_t more = (uint64_t)(reads - thread.reads) * COLD_PER_READ;
+    thread.reads = reads;
+    thread.cold_until = MIN(MAX(thread.cold_until, thread.visits) + more, thread.visits + COLD_MAX);
 }
 
 /* ---- Finding a record ---- */

@@ -21,6 +21,7 @@ static char directory[64];
 static struct environment *environment;
 static uint64_t random_state;
 static bool warm;
+static long faults;
 static struct {
     bool asked[PAGES];
     bool read[PAGES];
@@ -31,7 +32,6 @@ static struct {
 
 int getrusage(__rusage_who_t who, struct rusage *usage)
 {
-    static long faults;
     (void)who;
     faults += !warm;
     *usage = (struct rusage){.ru_majflt = faults};
@@ -208,6 +208,24 @@ static void test_a_cached_file_gets_no_requests(void **state)
     assert_int_equal(disk.asked_count, 0);
 }
 
+static void test_rare_misses_leave_a_thread_mostly_warm(void **state)
+{
+    enum { LOOKUPS = 100000, MISS_EVERY = 4000 };
+    struct transaction transaction;
+    uint32_t cold = 0;
+    (void)state;
+    warm = true;
+    begin(&transaction, false);
+    for (int i = 0; i < LOOKUPS; i++) {
+        faults += i % MISS_EVERY == 0;
+        get(&transaction, DATABASE_CHUNK, random_below(&random_state, RECORDS));
+        cold += read_ahead_is_cold();
+    }
+    transaction_abort(&transaction);
+    warm = false;
+    assert_in_range(cold, 1, LOOKUPS / 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +236,7 @@ int main(void)
         cmocka_unit_test(test_an_announced_lookup_does_not_wait),
         cmocka_unit_test(test_a_large_value_is_requested_whole),
         cmocka_unit_test(test_a_cached_file_gets_no_requests),
+        cmocka_unit_test(test_rare_misses_leave_a_thread_mostly_warm),
     };
     return cmocka_run_group_tests(tests, fill, remove_all);
 }
