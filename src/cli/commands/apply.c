@@ -229,7 +229,9 @@ static void print_plan(const struct plan *plan)
         if (change->loses != NULL)
             encoder_print(&out, "    lost with it: %s\n", change->loses);
         if (change->refusal != NULL && terminal_is_output())
-            encoder_print(&out, "    The change above is not possible, so it will be skipped.\n");
+            encoder_print(
+                &out,
+                "    This entry of the file will be skipped. The error at the end says why.\n");
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");

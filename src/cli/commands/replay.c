@@ -161,11 +161,11 @@ static void show_stopped(const json_t *data)
     outcome_print(data, "replay %lld is cancelled after sending %lld of its messages", id,
                   done - count_put_back(data) - json_count_of(data, "discarded"));
     if (left > 0)
-        outcome_hint(
-            "The other %lld messages of the replay will not be sent again. Cancelling "
-            "cannot stop requests that have already begun. Cancelling also cannot stop messages "
-            "that were queued by a version older than 0.6.0.",
-            left);
+        outcome_hint("The other %lld messages of the replay will not be sent again. Cancelling "
+                     "cannot stop requests that have already begun. If the replay was started "
+                     "before your upgrade to 0.6.0, some "
+                     "more of its messages may still be sent.",
+                     left);
     warn_of_backlog(data);
 }
 

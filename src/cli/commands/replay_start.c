@@ -75,8 +75,9 @@ static void warn_of_filter(const json_t *data)
 static void warn_of_discarded(const json_t *data)
 {
     if (json_count_of(json_object_get(data, "states"), "discarded") > 0)
-        fputs("warning: this replay includes discarded messages, and cancelling it later may not "
-              "stop them from being sent\n",
+        fputs("warning: this replay also sends messages that were discarded earlier. Once the "
+              "replay has started, "
+              "cancelling it may not stop those messages.\n",
               stderr);
 }
 

@@ -368,8 +368,9 @@ static long long count_losses(const struct invocation *invocation, struct encode
             publishers == 1 ? "publisher" : "publishers");
     if (plan_count_losses(counts, &undelivered) != 0)
         encoder_print(out,
-                      terminal_is_output() ? ". Some deliveries of the topic are unfinished (%s)"
-                                           : "; not delivered: %s",
+                      terminal_is_output()
+                          ? ". Some of the topic's messages have not been delivered yet (%s)"
+                          : "; not delivered: %s",
                       encoder_text(&undelivered));
     json_decref(counts);
     encoder_close(&undelivered);

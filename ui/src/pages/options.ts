@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'Enter the URL that receives the messages. If the receiver polls for messages instead, enter pull://TOKEN-NAME/PATH, with the name of its API token.',
+        hint: 'Enter the URL that receives the messages. For a worker that polls for its messages, enter pull://worker/jobs, where “worker” is the name of its API token and “jobs” is any path.',
         kind: 'text',
         required: true,
         first: true,
@@ -85,14 +85,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'max_attempts',
         label: 'Maximum attempts',
-        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. Attempts do not count towards this limit while the endpoint is unreachable or the circuit breaker is open.',
+        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. While the receiver is down (it is unreachable, or the circuit breaker is open), failed attempts do not count towards the maximum.',
         kind: 'number',
         usual: '100',
     },
     {
         name: 'expire_after_seconds',
         label: 'Expires after, seconds',
-        hint: 'A message that is not delivered within this time becomes a dead letter, even if the endpoint was down.',
+        hint: 'If a message is still undelivered after this many seconds, Postoffice stops retrying it and keeps it as a dead letter. Messages also expire while the receiver is down.',
         kind: 'number',
         unit: 'seconds',
         usual: 'never',
@@ -175,14 +175,14 @@ export const publisherOptions: Option[] = [
     {
         name: 'filter',
         label: 'Filter',
-        hint: 'Only messages that match the filter are sent. For example, {"attributes": {"type": {"prefix": "order."}}} sends the messages whose attribute “type” begins with “order.”, and {"attributes": {"type": {"not": "test"}}} sends all but those of the type “test”.',
+        hint: 'Only messages that match the filter are sent. For example, {"attributes": {"type": {"prefix": "order"}}} matches the messages whose attribute “type” begins with “order”. To leave out the messages of the type “test”, write {"attributes": {"type": {"not": "test"}}}.',
         kind: 'json',
         example: '{"attributes": {"kind": ["created", "paid"]}}',
     },
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'A customer’s publisher cannot send to your internal services. When a webhook from a service such as GitHub is forwarded to a customer, it is not signed with the secret that you share with that service.',
+        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Your secrets for incoming webhooks are never used to sign requests to a customer.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -243,7 +243,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'client_certificate',
         label: 'Client certificate',
-        hint: 'If the endpoint requires a client certificate (mTLS), paste the certificate and its chain in PEM format.',
+        hint: 'If the receiver requires a client certificate (mTLS), paste the certificate and its chain in PEM format.',
         kind: 'pem',
     },
     {
@@ -255,7 +255,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'ca_certificate',
         label: 'Trusted certificate',
-        hint: 'If the endpoint has a self-signed certificate or a private CA, paste that certificate in PEM format.',
+        hint: 'If the receiver has a self-signed certificate or a private CA, paste that certificate in PEM format.',
         kind: 'code',
     },
     {
@@ -403,7 +403,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_challenge',
         label: 'Location of the URL test code',
-        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer in which the sender puts that code.',
+        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer in which the webhook’s sender puts its test code.',
         kind: 'text',
         usual: 'none',
         shown: ({ inbox = '' }) => inbox !== '',
@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'If your application keeps messages that it has failed to publish, enter the URL from which Postoffice can fetch them.',
+        hint: 'If Postoffice is unreachable, your application can save its messages for Postoffice to fetch later. Enter the URL at which your application lists its saved messages.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -428,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Poll for unpublished messages',
-        hint: 'Choose this option if your application saves the messages that it could not publish, and lists them at the origin host’s URL. Postoffice fetches that list every 30 seconds, and publishes the messages in it.',
+        hint: 'Every 30 seconds, Postoffice fetches the messages that your application could not publish, and adds them to the topic. This option needs a URL in the field “Origin host”.',
         kind: 'switch',
         first: true,
     },
