@@ -216,3 +216,8 @@ def test_a_replay_that_a_cancel_cannot_stop_says_so_before_it_asks(node):
     for whose in ("crm", "--host=crm.example"):
         told = on_terminal(node, "replay", "start", whose, "--state=discarded", answer="n")
         assert told.index("may not stop") < told.index("[y/N]")
+
+
+def test_status_reports_a_refusal_as_that_of_the_node_that_it_asked(new_node):
+    node = new_node("--min-free-bytes=60TiB")
+    assert "is up. This node accepts no messages now: " in on_terminal(node, "status", columns=400)

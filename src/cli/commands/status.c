@@ -167,9 +167,12 @@ static void print_headline(struct client *client, const json_t *members,
         value_format(&line, VALUE_TEXT, name);
         encoder_print(&line, ": ");
     }
-    encoder_print(&line, "%zu of %zu node%s %s up and accept%s %s", up, all, all == 1 ? "" : "s",
-                  up == 1 ? "is" : "are", up == 1 ? "s" : "",
-                  writable->yes ? "messages." : "no messages now");
+    encoder_print(&line, "%zu of %zu node%s %s up", up, all, all == 1 ? "" : "s",
+                  up == 1 ? "is" : "are");
+    if (writable->yes)
+        encoder_print(&line, " and accept%s messages.", up == 1 ? "s" : "");
+    else
+        encoder_print(&line, ". This node accepts no messages now");
     encoder_bytes(&line, encoder_slice(&writable->reason));
     terminal_wrap(&lines, encoder_slice(&line), 0, 2);
     printf("%s%s%s", terminal_colour_on(colour), encoder_text(&lines), terminal_colour_off(colour));
