@@ -86,8 +86,10 @@ void request_body_publisher_change(struct slice body, struct arena *arena, struc
     body_fields_forbid(&fields, "from_now", "cannot be changed after the publisher was created");
     body_fields_forbid(&fields, "after_publisher",
                        "cannot be changed after the publisher was created");
+    /* Generated clients can leave a boolean unset only if it may be null. */
+    const struct json_value *active = body_fields_value(&fields, "active");
     ret_change->gives_active =
-        body_fields_value(&fields, "active") != NULL &&
+        active != NULL && active->kind != KIND_NULL &&
         body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_change->active);
     ret_change->given = options_read(&publisher_option_table, &fields, true, &ret_change->options);
     ret_change->blank = ret_change->given & options_blank(&publisher_option_table, &fields);

@@ -274,3 +274,13 @@ def test_deleting_stops_delivery_and_frees_its_backlog(node, new_receiver):
     node.wait_backlog(again["id"])
     assert failing.counts()[new] == 1
     assert node.message(new)["deliveries"][0]["publisher"] == again["id"]
+
+
+@pytest.mark.parametrize("active", [True, False])
+def test_null_resets_an_option_and_leaves_active_unchanged(node, receiver, active):
+    node.topic()
+    path = f"/api/publishers/{node.publisher(receiver.url, active=active, max_in_flight=2)['id']}"
+    answer = node.request("PATCH", path, {"active": None, "max_in_flight": None})
+    assert answer.status == 200, answer
+    changed = answer.json()["data"]
+    assert (changed["active"], changed["max_in_flight"]) == (active, 16)

@@ -206,6 +206,9 @@ static void test_change(void **state)
     body_expect("0");
     assert_true(change.gives_active && !change.active);
     assert_int_equal(change.given, 0);
+    read_change("{\"active\":null}");
+    body_expect("0");
+    assert_false(change.gives_active);
     read_change("");
     body_expect("0");
     assert_int_equal(change.given, 0);
@@ -220,7 +223,7 @@ static void test_change_errors(void **state)
     read_change("{\"colour\":1,\"seconds_timeot\":2}");
     body_expect("400 colour: is not a field of this request; "
                 "seconds_timeot: is not a field of this request");
-    read_change("{\"target\":null,\"active\":null}");
+    read_change("{\"target\":null,\"active\":\"\"}");
     body_expect("400 active: can't be blank; target: can't be blank");
     read_change("[]");
     assert_string_equal(body_problem.code, "malformed_json");
