@@ -97,7 +97,7 @@ export interface paths {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -124,7 +124,7 @@ export interface paths {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -147,7 +147,7 @@ export interface paths {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -170,7 +170,7 @@ export interface paths {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -196,7 +196,7 @@ export interface paths {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -1217,7 +1217,10 @@ export interface components {
             type: string;
             /** @description The HTTP status in words. */
             title: string;
-            /** @description The HTTP status. */
+            /**
+             * Format: int64
+             * @description The HTTP status.
+             */
             status: number;
             /** @description The cause, as a sentence. */
             detail: string;
@@ -1233,7 +1236,10 @@ export interface components {
             code: string;
             /** @description With 507: the topic that is full. */
             topic?: string;
-            /** @description With 507: that topic's `max_backlog_bytes`. */
+            /**
+             * Format: int64
+             * @description With 507: that topic's `max_backlog_bytes`.
+             */
             limit_bytes?: number;
             /** @description Also in the header x-request-id and in the log. */
             request_id: string;
@@ -1279,20 +1285,26 @@ export interface components {
             origin_host?: string | null;
             /** @description Whether to poll `origin_host`. Default: false. */
             recovery_enabled?: boolean | null;
-            /** @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`. */
+            /**
+             * Format: int64
+             * @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`.
+             */
             retention_seconds?: number | null;
-            /** @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`. */
+            /**
+             * Format: int64
+             * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
+             */
             max_backlog_bytes?: number | null;
             /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /**
              * @description Accepts webhooks from this kind of sender at `POST /in/{topic}`. Default: no inbox.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
             /** @description The secret with which the sender signs; required except for `token`. It is never shown, and the value `***` keeps it. A replaced secret is accepted for 24 more hours. */
@@ -1307,14 +1319,14 @@ export interface components {
             inbox_auth_header?: string | null;
             /**
              * @description For `hmac`: the hash function. Default: sha256.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
             /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
             inbox_hmac_prefix?: string | null;
             /**
              * @description For `hmac`: the encoding of the signature. Default: hex.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox_hmac_encoding?: "hex" | "base64" | null;
             /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
@@ -1328,20 +1340,26 @@ export interface components {
             origin_host?: string | null;
             /** @description Whether to poll `origin_host`. Default: false. */
             recovery_enabled?: boolean | null;
-            /** @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`. */
+            /**
+             * Format: int64
+             * @description How long a message is kept once it is settled, which means that all publishers have delivered, discarded or filtered it. Retention never removes a backlog or dead letters. Default: the node's `--retention`.
+             */
             retention_seconds?: number | null;
-            /** @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`. */
+            /**
+             * Format: int64
+             * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
+             */
             max_backlog_bytes?: number | null;
             /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /**
              * @description Accepts webhooks from this kind of sender at `POST /in/{topic}`. Default: no inbox.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox?: "github" | "stripe" | "shopify" | "slack" | "standard" | "token" | "hmac" | null;
             /** @description The secret with which the sender signs; required except for `token`. It is never shown, and the value `***` keeps it. A replaced secret is accepted for 24 more hours. */
@@ -1356,14 +1374,14 @@ export interface components {
             inbox_auth_header?: string | null;
             /**
              * @description For `hmac`: the hash function. Default: sha256.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox_hmac_hash?: "sha256" | "sha1" | "sha512" | null;
             /** @description For `hmac`: what comes before the signature, such as `sha256=`. Default: nothing. */
             inbox_hmac_prefix?: string | null;
             /**
              * @description For `hmac`: the encoding of the signature. Default: hex.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             inbox_hmac_encoding?: "hex" | "base64" | null;
             /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
@@ -1374,17 +1392,26 @@ export interface components {
             indexed_fields?: string[] | null;
         };
         Topic: {
+            /** Format: int64 */
             id: number;
             name: components["schemas"]["TopicName"];
             origin_host: string | null;
             recovery_enabled: boolean;
-            /** @description null: the node's --retention. */
+            /**
+             * Format: int64
+             * @description null: the node's --retention.
+             */
             retention_seconds: number | null;
+            /** Format: int64 */
             max_backlog_bytes: number | null;
+            /** Format: int64 */
             max_publishers: number | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             when_full: "forget_settled" | "drop_oldest" | "refuse";
-            /** @description The node's --topic-max-bytes; absent if it has none. */
+            /**
+             * Format: int64
+             * @description The node's --topic-max-bytes; absent if it has none.
+             */
             default_backlog_bytes?: number;
             indexed_fields: string[];
             /** @enum {string|null} */
@@ -1395,59 +1422,88 @@ export interface components {
             inbox_id: string | null;
             inbox_scope: string | null;
             inbox_auth_header: string | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             inbox_hmac_hash: "sha256" | "sha1" | "sha512";
             inbox_hmac_prefix: string | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             inbox_hmac_encoding: "hex" | "base64";
             inbox_challenge: string | null;
             /** @description Counts of the inbox's requests on all nodes since the leader's process started. null without an inbox, and in a local read. */
             inbox_requests?: {
+                /** Format: int64 */
                 stored: number;
+                /** Format: int64 */
                 repeated: number;
+                /** Format: int64 */
                 refused: number;
                 /** @enum {string|null} */
                 trouble: "only_refuses" | "too_large" | "id_reused" | null;
             } | null;
             /** Format: date-time */
             created_at: string;
-            /** @description Number of messages that are kept. */
+            /**
+             * Format: int64
+             * @description Number of messages that are kept.
+             */
             messages: number;
-            /** @description Number of scheduled messages. */
+            /**
+             * Format: int64
+             * @description Number of scheduled messages.
+             */
             scheduled: number;
-            /** @description Size of its messages in the store. */
+            /**
+             * Format: int64
+             * @description Size of its messages in the store.
+             */
             bytes: number;
-            /** @description Number of publishers. */
+            /**
+             * Format: int64
+             * @description Number of publishers.
+             */
             publishers: number;
             /** @description The publishing rate over the last seconds; null with consistency=local. */
             published_per_second: number | null;
             /** @description The state of origin polling; null if it is off, and with consistency=local. */
-            recovery: null | {
+            recovery: {
                 /**
                  * @description `backing_off`: the origin host has failed, and is polled less often.
-                 * @enum {unknown}
+                 * @enum {string}
                  */
                 state: "ok" | "backing_off";
                 /** @description Why the last poll failed, or why an entry stayed at the host. */
                 last_error: string | null;
                 /** Format: date-time */
                 next_poll_at: string | null;
-                /** @description Entries that stayed at the host. */
+                /**
+                 * Format: int64
+                 * @description Entries that stayed at the host.
+                 */
                 waiting: number;
-                /** @description Messages fetched since the current leader was elected. */
+                /**
+                 * Format: int64
+                 * @description Messages fetched since the current leader was elected.
+                 */
                 recovered: number;
-            };
+            } | null;
         };
         /** @description Requests that one node has refused with the same reason and header names. The status 200 stands for a webhook with a known id but a different body. */
         Refusal: {
             /** Format: date-time */
             last_at: string;
+            /** Format: int64 */
             count: number;
-            /** @description The node that received them. */
+            /**
+             * Format: int64
+             * @description The node that received them.
+             */
             node: number;
+            /** Format: int64 */
             status: number;
             reason: string;
-            /** @description The size of the last request's body; 0 if it was not read. */
+            /**
+             * Format: int64
+             * @description The size of the last request's body; 0 if it was not read.
+             */
             body_bytes: number;
             /** @description The names of its headers. */
             headers: string[];
@@ -1469,7 +1525,11 @@ export interface components {
         Filter: {
             /** @description For each attribute name, the required value, or an array of alternatives. */
             attributes?: {
-                [key: string]: string | Record<string, never> | (string | Record<string, never>)[];
+                [key: string]: string | {
+                    [key: string]: unknown;
+                } | (string | {
+                    [key: string]: unknown;
+                })[];
             };
             /** @description For each JSON pointer into the payload, the required value, or an array of alternatives. */
             payload?: {
@@ -1482,14 +1542,17 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /**
              * @description `http` delivers to a URL or a pull target. `pubsub` delivers to Google Cloud Pub/Sub (feature level 3). `postoffice` is a link to another Postoffice (feature level 5). Default: http.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             type?: "http" | "pubsub" | "postoffice" | "" | null;
             /** @description false: the publisher is created paused. Default: true. */
             active?: boolean | null;
             /** @description A unique name. One that is taken or invalid is left out, with a warning. */
             name?: string | null;
-            /** @description The id of a deleted publisher of this topic: deliver the messages published since its deletion. If the topic does not remember that deletion, deliver only new messages. */
+            /**
+             * Format: int64
+             * @description The id of a deleted publisher of this topic: deliver the messages published since its deletion. If the topic does not remember that deletion, deliver only new messages.
+             */
             after_publisher?: number | null;
             /** @description true: deliver only new messages. false: also deliver all that the topic still stores. Default: false. */
             from_now?: boolean | null;
@@ -1509,7 +1572,7 @@ export interface components {
             max_attempts?: number | null;
             /**
              * @description What happens when the outcome of a request is unknown, for example after a timeout, a 502 or 504, a broken connection or a crash. `at_least_once` redelivers the message, flagged as a possible duplicate. `at_most_once` makes it `ambiguous` until a person retries or discards it. Default: at_least_once.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
@@ -1528,29 +1591,29 @@ export interface components {
             dead_statuses?: number[] | null;
             /**
              * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
             /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             ordering?: "none" | "key" | "strict" | "" | null;
             /**
              * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             on_poison?: "dead_letter" | "block" | "" | null;
             /**
              * @description The HTTP method of deliveries; only for the type `http`. Default: POST.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             method?: "POST" | "PUT" | "PATCH" | "" | null;
             /**
              * @description The body of a delivery. `payload` is the published bytes, without the attributes. `payload_with_attributes` adds them to an object payload. `cloudevents` and `envelope` wrap the payload with its metadata. `original` is the body and headers that an inbox received. Default: payload.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original" | "" | null;
             /** @description Delivers only the messages that match. Default: all. */
@@ -1587,7 +1650,7 @@ export interface components {
             oauth_audience?: string | null;
             /**
              * @description Whether the client id and secret are sent in the `Authorization` header or in the body. Default: client_secret_basic.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
         };
@@ -1595,8 +1658,8 @@ export interface components {
         PublisherChange: {
             /** @description A unique name of `A-Z a-z 0-9 . _ -` that begins with a letter or digit, and is not a number. A PATCH refuses a taken or invalid name; a POST leaves it out with a warning. */
             name?: string | null;
-            /** @description false pauses, true resumes. */
-            active?: boolean;
+            /** @description false pauses, true resumes, and null changes nothing. */
+            active?: boolean | null;
             /** @description Where messages go: an http or https URL, `pull://NAME/PATH`, a Pub/Sub topic, or the URL of another Postoffice's topic. White space around a URL is removed, `http://` is added to a plain `host:port/path`, and invalid characters are percent-encoded. Different spellings of a URL count as one target. Credentials in the URL become `basic_auth`. A literal IP address that SSRF protection forbids is refused. */
             target?: string;
             /** @description How long the target may take to respond, and how long an upload may stall. Default: 30. */
@@ -1613,7 +1676,7 @@ export interface components {
             max_attempts?: number | null;
             /**
              * @description What happens when the outcome of a request is unknown, for example after a timeout, a 502 or 504, a broken connection or a crash. `at_least_once` redelivers the message, flagged as a possible duplicate. `at_most_once` makes it `ambiguous` until a person retries or discards it. Default: at_least_once.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
@@ -1632,29 +1695,29 @@ export interface components {
             dead_statuses?: number[] | null;
             /**
              * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
             /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             ordering?: "none" | "key" | "strict" | "" | null;
             /**
              * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             on_poison?: "dead_letter" | "block" | "" | null;
             /**
              * @description The HTTP method of deliveries; only for the type `http`. Default: POST.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             method?: "POST" | "PUT" | "PATCH" | "" | null;
             /**
              * @description The body of a delivery. `payload` is the published bytes, without the attributes. `payload_with_attributes` adds them to an object payload. `cloudevents` and `envelope` wrap the payload with its metadata. `original` is the body and headers that an inbox received. Default: payload.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original" | "" | null;
             /** @description Delivers only the messages that match. Default: all. */
@@ -1691,21 +1754,24 @@ export interface components {
             oauth_audience?: string | null;
             /**
              * @description Whether the client id and secret are sent in the `Authorization` header or in the body. Default: client_secret_basic.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
         };
-        /** @enum {unknown} */
+        /** @enum {string} */
         FailureClass: "timeout" | "connect" | "dns" | "tls" | "policy" | "http_1xx" | "http_3xx" | "http_4xx" | "http_5xx" | "protocol" | "expired";
         /**
          * @description The kind of failure.
-         * @enum {unknown}
+         * @enum {string}
          */
         Class: "ok" | "timeout" | "connect" | "dns" | "tls" | "policy" | "http_1xx" | "http_3xx" | "http_4xx" | "http_5xx" | "protocol" | "expired";
         DeliveryError: {
             /** Format: date-time */
             at: string | null;
-            /** @description The target's HTTP status; null if there was no response. */
+            /**
+             * Format: int64
+             * @description The target's HTTP status; null if there was no response.
+             */
             status: number | null;
             class: components["schemas"]["Class"];
             /** @description The start of the response body, or the error. */
@@ -1714,17 +1780,22 @@ export interface components {
         /** @enum {string} */
         HistoryType: "topic" | "publisher" | "circuit" | "leader";
         HistoryEntry: {
+            /** Format: int64 */
             id: number;
             /** Format: date-time */
             at: string;
             type: components["schemas"]["HistoryType"];
             /** @enum {string} */
             action: "created" | "changed" | "deleted" | "paused" | "resumed" | "opened" | "closed" | "elected";
+            /** Format: int64 */
             publisher: number | null;
             topic: string | null;
             /** @description Where the publisher sends now; null: it was deleted, or it is about no publisher. */
             target: string | null;
-            /** @description The node that was elected. */
+            /**
+             * Format: int64
+             * @description The node that was elected.
+             */
             node: number | null;
             /** @description The name of a token, or `anonymous`; null: the system itself, for example after the target said that it is gone (410). */
             who: string | null;
@@ -1733,11 +1804,20 @@ export interface components {
         };
         FailureCount: {
             class: components["schemas"]["Class"];
-            /** @description The target's HTTP status; null if there was no response. */
+            /**
+             * Format: int64
+             * @description The target's HTTP status; null if there was no response.
+             */
             status: number | null;
-            /** @description The number of failed requests. */
+            /**
+             * Format: int64
+             * @description The number of failed requests.
+             */
             attempts: number;
-            /** @description Deliveries that became dead letters by such an attempt. */
+            /**
+             * Format: int64
+             * @description Deliveries that became dead letters by such an attempt.
+             */
             dead: number;
             /** Format: date-time */
             first_at: string;
@@ -1747,36 +1827,47 @@ export interface components {
             text: string | null;
         };
         Publisher: {
+            /** Format: int64 */
             id: number;
             topic: components["schemas"]["TopicName"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             type: "http" | "pubsub" | "postoffice";
             target: string;
+            /** Format: int64 */
             seconds_timeout: number;
+            /** Format: int64 */
             seconds_retry: number;
+            /** Format: int64 */
             retry_max_seconds: number;
+            /** Format: int64 */
             chunk_size: number;
+            /** Format: int64 */
             max_in_flight: number;
+            /** Format: int64 */
             max_attempts: number;
-            /** @enum {unknown} */
+            /** @enum {string} */
             guarantee: "at_least_once" | "at_most_once";
             description: string | null;
+            /** Format: int64 */
             expire_after_seconds: number | null;
+            /** Format: int64 */
             dead_letter_seconds: number | null;
+            /** Format: int64 */
             rate_limit_per_second: number | null;
+            /** Format: int64 */
             rate_limit_per_minute: number | null;
             success_statuses: number[];
             dead_statuses: number[];
             target_is_secret: boolean;
-            /** @enum {unknown} */
+            /** @enum {string} */
             of_customer: "no" | "unsigned" | "confined" | "yes";
-            /** @enum {unknown} */
+            /** @enum {string} */
             ordering: "none" | "key" | "strict";
-            /** @enum {unknown} */
+            /** @enum {string} */
             on_poison: "dead_letter" | "block";
-            /** @enum {unknown} */
+            /** @enum {string} */
             method: "POST" | "PUT" | "PATCH";
-            /** @enum {unknown} */
+            /** @enum {string} */
             body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "original";
             filter: components["schemas"]["Filter"] | null;
             /** @description Each value is `***`. */
@@ -1813,13 +1904,13 @@ export interface components {
             oauth_client_secret: string | null;
             oauth_scope: string | null;
             oauth_audience: string | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             oauth_auth_method: "client_secret_basic" | "client_secret_post";
             /** @description false: paused. */
             active: boolean;
             /**
              * @description `throttled`: slowed down by the target or by a rate limit. `circuit_open`: the circuit breaker is open, and only probes are sent.
-             * @enum {unknown}
+             * @enum {string}
              */
             state: "active" | "paused" | "throttled" | "circuit_open";
             /** @description Why the publisher is in this state, such as the reason for a pause. */
@@ -1837,23 +1928,50 @@ export interface components {
             created_at: string;
             /** Format: date-time */
             updated_at: string | null;
-            /** @description Waiting messages: neither delivered nor filtered, dead, discarded, ambiguous or scheduled. */
+            /**
+             * Format: int64
+             * @description Waiting messages: neither delivered nor filtered, dead, discarded, ambiguous or scheduled.
+             */
             backlog: number;
-            /** @description Messages of the backlog that wait for a retry. */
+            /**
+             * Format: int64
+             * @description Messages of the backlog that wait for a retry.
+             */
             retrying: number;
-            /** @description Messages that wait behind a failed message with the same ordering key. */
+            /**
+             * Format: int64
+             * @description Messages that wait behind a failed message with the same ordering key.
+             */
             parked: number;
-            /** @description Messages that are not due yet. */
+            /**
+             * Format: int64
+             * @description Messages that are not due yet.
+             */
             scheduled: number;
-            /** @description Dead letters. */
+            /**
+             * Format: int64
+             * @description Dead letters.
+             */
             dead: number;
-            /** @description Messages whose outcome is unknown, and that wait for a decision. */
+            /**
+             * Format: int64
+             * @description Messages whose outcome is unknown, and that wait for a decision.
+             */
             ambiguous: number;
-            /** @description Discarded messages. */
+            /**
+             * Format: int64
+             * @description Discarded messages.
+             */
             discarded: number;
-            /** @description Delivered messages. */
+            /**
+             * Format: int64
+             * @description Delivered messages.
+             */
             delivered: number;
-            /** @description Messages that the filter has excluded. */
+            /**
+             * Format: int64
+             * @description Messages that the filter has excluded.
+             */
             filtered: number;
             /**
              * Format: date-time
@@ -1864,7 +1982,10 @@ export interface components {
             last_delivered_at: string | null;
             /** @description The most recent failure; null if there is none. */
             last_error: components["schemas"]["DeliveryError"] | null;
-            /** @description Requests in progress; null with consistency=local. */
+            /**
+             * Format: int64
+             * @description Requests in progress; null with consistency=local.
+             */
             in_flight: number | null;
             /** @description The delivery rate over the last seconds; null with consistency=local. */
             rate_per_second: number | null;
@@ -1883,12 +2004,19 @@ export interface components {
             test?: components["schemas"]["Attempt"];
         };
         Attempt: {
-            /** @description The number of earlier failures that have counted toward `max_attempts`, plus one, so several requests can have the same number. A test has none. */
+            /**
+             * Format: int64
+             * @description The number of earlier failures that have counted toward `max_attempts`, plus one, so several requests can have the same number. A test has none.
+             */
             number: number;
             /** Format: date-time */
             started_at: string | null;
+            /** Format: int64 */
             duration_ms: number;
-            /** @description The target's HTTP status; null if there was no response. */
+            /**
+             * Format: int64
+             * @description The target's HTTP status; null if there was no response.
+             */
             status: number | null;
             /** @description The kind of failure; null for a success. */
             class: components["schemas"]["Class"] | null;
@@ -1907,19 +2035,25 @@ export interface components {
                 [key: string]: string;
             } | null;
         };
-        /** @enum {unknown} */
+        /** @enum {string} */
         DeliveryState: "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
         Delivery: {
-            /** @description The publisher's id. */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             publisher: number;
             /** @description The target of the next attempt or, once the delivery is finished, of the last one. Empty if that is no longer known. */
             target: string;
             /** @description The publisher's current target. Absent if it equals `target`. */
             publisher_target?: string;
-            /** @enum {unknown} */
+            /** @enum {string} */
             type: "http" | "pubsub" | "postoffice";
             state: components["schemas"]["DeliveryState"];
-            /** @description The attempts that have counted toward `max_attempts`. During an outage there can be many more requests. */
+            /**
+             * Format: int64
+             * @description The attempts that have counted toward `max_attempts`. During an outage there can be many more requests.
+             */
             attempts: number;
             /**
              * Format: date-time
@@ -1933,7 +2067,10 @@ export interface components {
             next_attempt_at: string | null;
             /** @description An earlier attempt may have arrived. */
             maybe_duplicate: boolean;
-            /** @description The id of the replay that sends the message. */
+            /**
+             * Format: int64
+             * @description The id of the replay that sends the message.
+             */
             replay: number | null;
             /** @description The most recent failure; null if there is none. */
             last_error: components["schemas"]["DeliveryError"] | null;
@@ -1948,16 +2085,25 @@ export interface components {
             site: string;
             /**
              * @description `silent`: the link, or its whole site, has missed its heartbeats. `earlier`: the site has replaced it with another link.
-             * @enum {unknown}
+             * @enum {string}
              */
             state: "active" | "silent" | "earlier";
             /** @description Identifies the cluster at the site. A restore there changes it. */
             installation: string;
-            /** @description The id of its publisher at the site. */
+            /**
+             * Format: int64
+             * @description The id of its publisher at the site.
+             */
             publisher: number;
-            /** @description Messages received over the link. */
+            /**
+             * Format: int64
+             * @description Messages received over the link.
+             */
             stored: number;
-            /** @description How many of them are flagged as possible duplicates. */
+            /**
+             * Format: int64
+             * @description How many of them are flagged as possible duplicates.
+             */
             maybe_duplicates: number;
             /** Format: date-time */
             first_contact_at: string;
@@ -1970,23 +2116,44 @@ export interface components {
             loss_at: string | null;
         };
         LinkReceipt: {
-            /** @description Messages that this request has stored. */
+            /**
+             * Format: int64
+             * @description Messages that this request has stored.
+             */
             stored: number;
-            /** @description Messages that were stored before, or that came from this topic. */
+            /**
+             * Format: int64
+             * @description Messages that were stored before, or that came from this topic.
+             */
             skipped: number;
-            /** @description The highest position that the link has brought. */
+            /**
+             * Format: int64
+             * @description The highest position that the link has brought.
+             */
             reached: number;
             /** @description From feature level 7 on: the centre derives hashed public ids, so lines may leave them out. */
             hashes?: boolean;
-            /** @description From feature level 6 on: a number that a restore changes. */
+            /**
+             * Format: int64
+             * @description From feature level 6 on: a number that a restore changes.
+             */
             centre?: number;
-            /** @description After a restore: the first position that the site must replay. */
+            /**
+             * Format: int64
+             * @description After a restore: the first position that the site must replay.
+             */
             lost_from?: number;
-            /** @description The last position to replay. */
+            /**
+             * Format: int64
+             * @description The last position to replay.
+             */
             lost_upto?: number;
             /** @description The messages that were not accepted. */
             refused: {
-                /** @description The message's index in the request, from 0. */
+                /**
+                 * Format: int64
+                 * @description The message's index in the request, from 0.
+                 */
                 line: number;
                 error: string;
             }[];
@@ -2005,7 +2172,10 @@ export interface components {
         /** @description Unique across clusters; the webhook-id of deliveries. */
         PublicId: string;
         Message: {
-            /** @description The message's id within this cluster. */
+            /**
+             * Format: int64
+             * @description The message's id within this cluster.
+             */
             id: number;
             public_id: components["schemas"]["PublicId"];
             topic: components["schemas"]["TopicName"];
@@ -2025,7 +2195,10 @@ export interface components {
             content_type: string | null;
             /** @description Where origin polling found the message; null if it was published here. */
             origin: string | null;
-            /** @description Bytes of the payload. */
+            /**
+             * Format: int64
+             * @description Bytes of the payload.
+             */
             size: number;
             link?: components["schemas"]["Provenance"];
             /**
@@ -2044,14 +2217,17 @@ export interface components {
             cancelled?: boolean;
             /**
              * @description State of its least advanced delivery; stored: it has no deliveries.
-             * @enum {unknown}
+             * @enum {string}
              */
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
         MessageListed: {
-            /** @description The message's id within this cluster. */
+            /**
+             * Format: int64
+             * @description The message's id within this cluster.
+             */
             id: number;
             public_id: components["schemas"]["PublicId"];
             topic: components["schemas"]["TopicName"];
@@ -2062,7 +2238,10 @@ export interface components {
             };
             /** @description The payload's first 256 bytes as text. */
             preview: string;
-            /** @description Bytes of the payload. */
+            /**
+             * Format: int64
+             * @description Bytes of the payload.
+             */
             size: number;
             link?: components["schemas"]["Provenance"];
             /**
@@ -2079,7 +2258,7 @@ export interface components {
             cancelled?: boolean;
             /**
              * @description State of its least advanced delivery; stored: it has no deliveries.
-             * @enum {unknown}
+             * @enum {string}
              */
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
             /** @description True if the parameter `deliveries` has left publishers out; otherwise absent. `state` then covers only the listed deliveries. */
@@ -2133,19 +2312,22 @@ export interface components {
             schedule_at: string;
         };
         Published: {
-            /** @description The message's id within this cluster. */
+            /**
+             * Format: int64
+             * @description The message's id within this cluster.
+             */
             id: number;
             public_id: components["schemas"]["PublicId"];
             warnings?: components["schemas"]["Warnings"];
         };
         /**
          * @description Later versions may add kinds.
-         * @enum {unknown}
+         * @enum {string}
          */
         TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
-         * @enum {unknown}
+         * @enum {string}
          */
         Severity: "error" | "warning" | "info";
         Trouble: {
@@ -2154,8 +2336,10 @@ export interface components {
             /** @description What the problem is about, in words: `topic orders`, `node 2` or `cluster`. */
             subject: string;
             topic: string | null;
+            /** Format: int64 */
             publisher: number | null;
             site: string | null;
+            /** Format: int64 */
             node: number | null;
             /**
              * Format: date-time
@@ -2178,9 +2362,14 @@ export interface components {
             host: string;
             /** @description A few words, such as `answers 500`. */
             cause: string;
+            /** Format: int64 */
             publishers: number;
-            /** @description The number of waiting, dead or ambiguous messages, depending on `kind`. */
+            /**
+             * Format: int64
+             * @description The number of waiting, dead or ambiguous messages, depending on `kind`.
+             */
             messages: number;
+            /** Format: int64 */
             publisher: number;
             topic: string;
             /** Format: date-time */
@@ -2191,9 +2380,10 @@ export interface components {
             command: string | null;
         };
         FormerPublisher: {
+            /** Format: int64 */
             id: number;
             topic: string;
-            /** @enum {unknown} */
+            /** @enum {string} */
             type: "http" | "pubsub" | "postoffice";
             /** @description The former target, with its path masked. null: this entry stands for all publishers that are no longer remembered. */
             target: string | null;
@@ -2204,12 +2394,16 @@ export interface components {
             data: components["schemas"]["Trouble"][];
             /** @description The problems of publishers, grouped by host: the 20 largest groups of each kind. */
             hosts?: components["schemas"]["HostTrouble"][];
-            /** @description The publisher whose undelivered messages take the most space. */
+            /**
+             * Format: int64
+             * @description The publisher whose undelivered messages take the most space.
+             */
             store_holder?: number | null;
             /** @description The kinds that occur, in the same order. */
             counts: {
                 kind: components["schemas"]["TroubleKind"];
                 severity: components["schemas"]["Severity"];
+                /** Format: int64 */
                 count: number;
                 /** @description A command that shows more of them. */
                 command: string;
@@ -2217,7 +2411,7 @@ export interface components {
         };
         /** @description What holds a publisher up, and what to do about it. */
         Diagnosis: {
-            /** @enum {unknown} */
+            /** @enum {string} */
             cause: "paused" | "absent" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
             /** @description The same as a sentence. */
             text: string;
@@ -2234,14 +2428,20 @@ export interface components {
             done_at: string | null;
         };
         Explanation: {
-            /** @description The message's id. */
+            /**
+             * Format: int64
+             * @description The message's id.
+             */
             message: number;
-            /** @description The publisher's id. */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             publisher: number;
             state: components["schemas"]["DeliveryState"];
             /**
              * @description The first reason that applies.
-             * @enum {unknown}
+             * @enum {string}
              */
             reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now";
             /** @description The same as a sentence. */
@@ -2260,38 +2460,51 @@ export interface components {
             diagnosis: components["schemas"]["Diagnosis"] | null;
             /** @description Details of the reason. */
             details: {
+                /** Format: int64 */
                 attempts: number;
-                /** @description Id of the message that must finish first. */
+                /**
+                 * Format: int64
+                 * @description Id of the message that must finish first.
+                 */
                 blocking_message?: number;
                 key?: string;
-                /** @description Number of messages before it. */
+                /**
+                 * Format: int64
+                 * @description Number of messages before it.
+                 */
                 ahead?: number;
                 /** @description The clause of the filter that does not match. */
                 clause?: string | null;
                 pause_reason?: string | null;
                 /** @description The name of a token, or `anonymous`; null: paused by the target's 410. */
                 paused_by?: string | null;
-                /** @description Consecutive failures. */
+                /**
+                 * Format: int64
+                 * @description Consecutive failures.
+                 */
                 failures?: number;
                 error?: components["schemas"]["DeliveryError"] | null;
                 last_error?: components["schemas"]["DeliveryError"] | null;
             };
         };
         Decision: {
-            /** @description Only the delivery of this publisher. Default: all publishers of the message. */
+            /**
+             * Format: int64
+             * @description Only the delivery of this publisher. Default: all publishers of the message.
+             */
             publisher?: number | null;
         };
         Poll: {
             /** @description The most requests to return; 0 only reports results. Default: 10. */
-            max?: number;
+            max?: number | null;
             /** @description How long to wait for a request. Default: 25. */
-            wait_seconds?: number;
+            wait_seconds?: number | null;
             /** @description The results of requests from earlier polls. */
             results?: components["schemas"]["PullResult"][];
             /** @description Names the process that polls. A token that has a link may have only one at a time. */
             fetcher?: string;
-            /** @description For slow networks; needs `fetcher`. If this field is present, a large response adds at most five seconds to the timeout of its requests. true says that an earlier response is still downloading, and restarts that time. */
-            reading?: boolean;
+            /** @description For slow networks; needs `fetcher`. If this field is true or false, a large response adds at most five seconds to the timeout of its requests. true says that an earlier response is still downloading, and restarts that time. */
+            reading?: boolean | null;
         };
         PullResult: {
             /** @description The `receipt` of the pulled request. */
@@ -2304,18 +2517,27 @@ export interface components {
             headers?: {
                 [key: string]: string;
             };
-            /** @description Seconds, as the header Retry-After of a 429 or 503, or of a 403 after five failures in a row. */
-            retry_after?: number;
+            /**
+             * Format: int64
+             * @description Seconds, as the header Retry-After of a 429 or 503, or of a 403 after five failures in a row.
+             */
+            retry_after?: number | null;
         };
         /** @description The request that a target would get. It has either body or body_base64. */
         PulledRequest: {
             /** @description Names the request in its result. */
             receipt: string;
-            /** @description The publisher's id. */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             publisher: number;
-            /** @description How long you have to report the result. */
+            /**
+             * Format: int64
+             * @description How long you have to report the result.
+             */
             seconds_timeout: number;
-            /** @enum {unknown} */
+            /** @enum {string} */
             method: "POST" | "PUT" | "PATCH";
             /** @description The path and query of the target. */
             path: string;
@@ -2335,7 +2557,10 @@ export interface components {
             dry_run?: boolean | null;
         };
         MessageCount: {
-            /** @description The number of messages that were changed, or would be in a dry run. */
+            /**
+             * Format: int64
+             * @description The number of messages that were changed, or would be in a dry run.
+             */
             messages: number;
             /** @description false: there may be more. Send the request again, unless it is a dry run. */
             complete: boolean;
@@ -2343,17 +2568,17 @@ export interface components {
         ReplayStart: {
             /**
              * @description `send` redelivers finished messages. `discard` gives up undelivered messages. Default: send.
-             * @enum {unknown}
+             * @enum {string|null}
              */
             action?: "send" | "discard" | "" | null;
             /** @description The first message, inclusive: its id, or a time. The time is when a message was published (or, if scheduled, became due), not when it failed. */
-            from?: number | (string | null);
+            from?: unknown;
             /** @description The last message, inclusive, given like `from`. */
-            to?: number | (string | null);
+            to?: unknown;
             /** @description One state or an array of states. The default is all that the action accepts: ambiguous, dead, discarded, delivered and filtered for `send`; pending, retrying, ambiguous and dead for `discard`. */
-            state?: components["schemas"]["DeliveryState"] | components["schemas"]["DeliveryState"][] | ("" | null);
+            state?: components["schemas"]["DeliveryState"][] | components["schemas"]["DeliveryState"] | null;
             /** @description Only deliveries whose last error is of this class. */
-            class?: components["schemas"]["FailureClass"] | ("" | null);
+            class?: components["schemas"]["FailureClass"] | null;
             /** @description Only deliveries whose last error has this HTTP status. */
             status?: number | null;
             /** @description Only messages with this ordering key. */
@@ -2372,7 +2597,7 @@ export interface components {
             name: string;
             /**
              * @description What the token may do.
-             * @enum {unknown}
+             * @enum {string}
              */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description Scopes the token to these topics. Required for the role `subscribe`. Default: all topics. */
@@ -2391,7 +2616,7 @@ export interface components {
             needed: boolean;
             /** @description The name of the caller's token; null without one. */
             name: string | null;
-            /** @enum {unknown} */
+            /** @enum {string|null} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | null;
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2402,6 +2627,7 @@ export interface components {
             expires_at: string | null;
             /** @description --cluster-name of this node. */
             cluster_name: string | null;
+            /** Format: int64 */
             node: number;
             version: string;
         };
@@ -2411,7 +2637,7 @@ export interface components {
         };
         Token: {
             name: string;
-            /** @enum {unknown} */
+            /** @enum {string} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2437,7 +2663,7 @@ export interface components {
         };
         TokenMade: {
             name: string;
-            /** @enum {unknown} */
+            /** @enum {string} */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2464,6 +2690,7 @@ export interface components {
             token: string;
         };
         AuditEntry: {
+            /** Format: int64 */
             id: number;
             /** Format: date-time */
             at: string;
@@ -2475,12 +2702,16 @@ export interface components {
             subject: string;
             request_id: string | null;
             /** @description The object before the change; null: it did not exist. */
-            before: Record<string, never> | null;
+            before: {
+                [key: string]: unknown;
+            } | null;
             /** @description The object after the change; null: it was deleted. */
-            after: Record<string, never> | null;
+            after: {
+                [key: string]: unknown;
+            } | null;
         };
         TargetRequest: {
-            /** @enum {unknown} */
+            /** @enum {string} */
             method: "POST" | "PUT" | "PATCH";
             url: string;
             /** @description Credentials and the values of the publisher's own headers are `***`. The signature is valid for this moment. */
@@ -2494,11 +2725,12 @@ export interface components {
         /** @description The fields of the request that started the replay; null if a field was not given. */
         ReplayRequest: {
             /** @description A message id, or a time of publishing. */
-            from: number | string | null;
+            from: string | number | null;
             /** @description A message id, or a time of publishing. */
-            to: number | string | null;
+            to: string | number | null;
             state: components["schemas"]["DeliveryState"][] | null;
             class: components["schemas"]["FailureClass"] | null;
+            /** Format: int64 */
             status: number | null;
             key: string | null;
             q: string | null;
@@ -2507,28 +2739,47 @@ export interface components {
             filter: components["schemas"]["Filter"] | null;
         };
         Replay: {
+            /** Format: int64 */
             id: number;
-            /** @description The publisher's id. */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             publisher: number;
             /** @description The publisher's topic; null if the publisher was deleted. */
             topic: string | null;
             /** @description Where the publisher sends now; null: it was deleted. */
             target: string | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "running" | "done" | "cancelled";
-            /** @enum {unknown} */
+            /** @enum {string} */
             action: "send" | "discard";
             request: components["schemas"]["ReplayRequest"];
-            /** @description Number of matching messages; null: not all messages were examined yet. */
+            /**
+             * Format: int64
+             * @description Number of matching messages; null: not all messages were examined yet.
+             */
             matched: number | null;
-            /** @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes, as far as they were counted within a second. */
+            /**
+             * Format: int64
+             * @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes, as far as they were counted within a second.
+             */
             outside_filter?: number;
-            /** @description Number of matching messages that are finished, or were put back into the backlog because the publisher had not reached them yet. */
+            /**
+             * Format: int64
+             * @description Number of matching messages that are finished, or were put back into the backlog because the publisher had not reached them yet.
+             */
             done: number;
-            /** @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version. */
+            /**
+             * Format: int64
+             * @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version.
+             */
             delivered: number | null;
+            /** Format: int64 */
             dead: number | null;
+            /** Format: int64 */
             ambiguous: number | null;
+            /** Format: int64 */
             discarded: number | null;
             /** Format: date-time */
             started_at: string | null;
@@ -2539,7 +2790,7 @@ export interface components {
             /** @description State of its publisher while the replay runs; explains a delay. */
             publisher_state: {
                 active: boolean;
-                /** @enum {unknown} */
+                /** @enum {string} */
                 state: "active" | "paused" | "throttled" | "circuit_open";
                 state_reason: string | null;
                 /** Format: date-time */
@@ -2550,13 +2801,22 @@ export interface components {
             } | null;
         };
         ReplayTried: {
-            /** @description Number of matching messages. */
+            /**
+             * Format: int64
+             * @description Number of matching messages.
+             */
             matched: number;
-            /** @description How many of them the publisher's current filter excludes. */
+            /**
+             * Format: int64
+             * @description How many of them the publisher's current filter excludes.
+             */
             outside_filter?: number;
             /** @description false: not all messages were examined. */
             complete: boolean;
-            /** @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches. */
+            /**
+             * Format: int64
+             * @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches.
+             */
             last_id: number | null;
             /** @description `matched`, by the state of the delivery. */
             states?: {
@@ -2565,31 +2825,46 @@ export interface components {
             /** @description Up to ten of them. */
             sample: components["schemas"]["MessageListed"][];
         };
+        ReplayResponse: {
+            /** @description The replay, or the result of a dry run. */
+            data: components["schemas"]["Replay"] | components["schemas"]["ReplayTried"];
+            warnings?: components["schemas"]["Warnings"];
+        };
         NewMember: {
             /** @description The id that the node must have, as a guard against a wrong address. */
-            id?: number;
+            id?: number | null;
             /** @description HOST:PORT of the node's Raft transport. */
             raft: string;
         };
         Member: {
+            /** Format: int64 */
             id: number;
             /**
              * @description A learner is still catching up, and does not vote.
-             * @enum {unknown}
+             * @enum {string}
              */
             role: "voter" | "learner";
             /** @description HOST:PORT of the Raft transport. */
             raft: string;
             /** @description URL of the member's API. */
             url: string | null;
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "leader" | "follower" | "unreachable" | "fetching" | "quarantined";
             state_reason: string | null;
-            /** @description The last log entry that the member has applied. */
+            /**
+             * Format: int64
+             * @description The last log entry that the member has applied.
+             */
             applied_index: number | null;
-            /** @description Number of log entries that it is behind. */
+            /**
+             * Format: int64
+             * @description Number of log entries that it is behind.
+             */
             lag: number | null;
-            /** @description Feature level that its program supports; null: this node has not been connected to it. */
+            /**
+             * Format: int64
+             * @description Feature level that its program supports; null: this node has not been connected to it.
+             */
             level_known: number | null;
             /** @description Hash of its last durable state. Members with the same applied index have the same hash. */
             state_hash: string | null;
@@ -2602,58 +2877,98 @@ export interface components {
             /** Format: date-time */
             started_at: string | null;
             /** @description The disk with its store. */
-            disk: null | {
+            disk: {
+                /** Format: int64 */
                 free: number;
+                /** Format: int64 */
                 total: number;
-                /** @description --min-free-bytes: with less free, messages are refused. */
+                /**
+                 * Format: int64
+                 * @description --min-free-bytes: with less free, messages are refused.
+                 */
                 reserve: number;
-            };
-            /** @description Size of the store's file. */
+            } | null;
+            /**
+             * Format: int64
+             * @description Size of the store's file.
+             */
             store_bytes: number | null;
             /** @description The recent mean duration of an fsync of the log. */
             sync_ms: number | null;
-            progress: null | {
+            progress: {
+                /** Format: int64 */
                 bytes: number;
-                /** @description The approximate total. */
+                /**
+                 * Format: int64
+                 * @description The approximate total.
+                 */
                 of: number;
+                /** Format: int64 */
                 bytes_per_second: number;
-            };
+            } | null;
         };
         Cluster: {
             cluster_id: string | null;
-            /** @description The id of the node that responds. */
+            /**
+             * Format: int64
+             * @description The id of the node that responds.
+             */
             node: number;
-            /** @description The current Raft term. */
+            /**
+             * Format: int64
+             * @description The current Raft term.
+             */
             term: number;
-            /** @description The leader's id; null if unknown. */
+            /**
+             * Format: int64
+             * @description The leader's id; null if unknown.
+             */
             leader: number | null;
             /**
              * Format: date-time
              * @description When it was elected; while `leader` is null, since when this node has known none.
              */
             leader_since: string | null;
-            /** @description The last log entry that is known to be committed. */
+            /**
+             * Format: int64
+             * @description The last log entry that is known to be committed.
+             */
             commit_index: number;
-            /** @description Feature level: the features that all members support. */
+            /**
+             * Format: int64
+             * @description Feature level: the features that all members support.
+             */
             level: number;
             /** @description Whether the feature level is held, so that a downgrade is possible. */
             level_held: boolean;
-            /** @description Only with `--retention-min`: the default retention that is in effect. */
+            /**
+             * Format: int64
+             * @description Only with `--retention-min`: the default retention that is in effect.
+             */
             retention_seconds?: number;
-            /** @description The setting `--retention-min`, if it is set. */
+            /**
+             * Format: int64
+             * @description The setting `--retention-min`, if it is set.
+             */
             retention_min_seconds?: number;
             members: components["schemas"]["Member"][];
         };
         Transfer: {
-            /** @description The id of the new leader. Default: the member with the most complete log. */
+            /**
+             * Format: int64
+             * @description The id of the new leader. Default: the member with the most complete log.
+             */
             to?: number | null;
         };
         Health: {
-            /** @enum {unknown} */
+            /** @enum {string} */
             status: "ok" | "ko";
         };
         Stats: {
-            /** @description The id of the node that responds. */
+            /**
+             * Format: int64
+             * @description The id of the node that responds.
+             */
             node: number;
             /**
              * Format: date-time
@@ -2670,19 +2985,35 @@ export interface components {
              * @description End of the interval.
              */
             at: string;
-            /** @description Published messages. */
+            /**
+             * Format: int64
+             * @description Published messages.
+             */
             published: number;
-            /** @description Successful deliveries. */
+            /**
+             * Format: int64
+             * @description Successful deliveries.
+             */
             delivered: number;
-            /** @description Failed attempts. */
+            /**
+             * Format: int64
+             * @description Failed attempts.
+             */
             failed: number;
-            /** @description Deliveries that became dead or ambiguous. */
+            /**
+             * Format: int64
+             * @description Deliveries that became dead or ambiguous.
+             */
             dead: number;
-            /** @description Waiting messages of all publishers at the end. */
+            /**
+             * Format: int64
+             * @description Waiting messages of all publishers at the end.
+             */
             backlog: number;
         };
         /** @description The result of one line. */
         BatchOutcome: components["schemas"]["Published"] | {
+            /** Format: int64 */
             id: number;
             public_id: components["schemas"]["PublicId"];
             replayed: boolean;
@@ -2693,6 +3024,7 @@ export interface components {
         DeliveryId: string;
         /** @description body_format: envelope. */
         Envelope: {
+            /** Format: int64 */
             id: number;
             public_id: components["schemas"]["DeliveryId"];
             topic: components["schemas"]["TopicName"];
@@ -2707,7 +3039,7 @@ export interface components {
             content_type?: string | null;
             /**
              * @description Only for a message from an inbox.
-             * @enum {unknown}
+             * @enum {string}
              */
             payload_encoding?: "json" | "text" | "base64";
             payload: unknown;
@@ -3254,6 +3586,7 @@ export interface operations {
                      *     }
                      */
                     "application/json": {
+                        /** Format: int64 */
                         id: number;
                         warnings?: components["schemas"]["Warnings"];
                     };
@@ -3284,7 +3617,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -3324,7 +3657,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -3369,7 +3702,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -3411,7 +3744,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -3445,7 +3778,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -3494,7 +3827,7 @@ export interface operations {
                  * @description The message's id or public id.
                  * @example 1
                  */
-                id: number | components["schemas"]["PublicId"];
+                id: string | number;
             };
             cookie?: never;
         };
@@ -4140,7 +4473,10 @@ export interface operations {
                         data: components["schemas"]["PulledRequest"][];
                         /** @description Receipts whose results were ignored: they are unknown, late, or had a result before. */
                         stale: string[];
-                        /** @description How many publishers name this token, in its topics. */
+                        /**
+                         * Format: int64
+                         * @description How many publishers name this token, in its topics.
+                         */
                         publishers: number;
                         /** @description true: the poll timed out although messages are waiting, for example under a rate limit. */
                         more?: boolean;
@@ -4261,9 +4597,13 @@ export interface operations {
                         next_cursor: string | null;
                         /** @description Sums over all matching publishers, not only this page. */
                         totals: {
+                            /** Format: int64 */
                             publishers: number;
+                            /** Format: int64 */
                             backlog: number;
+                            /** Format: int64 */
                             dead: number;
+                            /** Format: int64 */
                             ambiguous: number;
                         };
                     };
@@ -4775,10 +5115,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        data: components["schemas"]["ReplayTried"];
-                        warnings?: components["schemas"]["Warnings"];
-                    };
+                    "application/json": components["schemas"]["ReplayResponse"];
                 };
             };
             /** @description The replay has started. */
@@ -4789,10 +5126,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": {
-                        data: components["schemas"]["Replay"];
-                        warnings?: components["schemas"]["Warnings"];
-                    };
+                    "application/json": components["schemas"]["ReplayResponse"];
                 };
             };
             400: components["responses"]["Invalid"];
@@ -5782,7 +6116,9 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": Record<string, never>;
+                    "application/json": {
+                        [key: string]: unknown;
+                    };
                 };
             };
             /** @description The client has the current version. */

@@ -12,7 +12,8 @@ interface Schema {
     $ref?: string
     type?: string | string[]
     enum?: unknown[]
-    anyOf?: Schema[]
+    oneOf?: Schema[]
+    'x-types'?: string[]
     properties?: Record<string, Schema>
     required?: string[]
     items?: Schema
@@ -70,8 +71,8 @@ function schemaOf(of: Description, schema: Schema | undefined): Schema {
 /** Names the type of a field in a few words. */
 function typeOf(of: Description, schema: Schema): string {
     if (schema.$ref !== undefined) return typeOf(of, schemaOf(of, schema))
-    if (schema.anyOf !== undefined) {
-        return [...new Set(schema.anyOf.map((one) => typeOf(of, one)))].join(' or ')
+    if (schema.oneOf !== undefined) {
+        return schema.oneOf.map((one) => typeOf(of, one)).filter((one) => one !== '').join(' or ')
     }
     if (schema.enum !== undefined) {
         return schema.enum
@@ -79,7 +80,7 @@ function typeOf(of: Description, schema: Schema): string {
             .map(String)
             .join(' | ')
     }
-    const types = [schema.type ?? 'any'].flat().filter((one) => one !== 'null')
+    const types = [schema.type ?? schema['x-types'] ?? 'any'].flat().filter((one) => one !== 'null')
     return types.includes('array') ? `array of ${typeOf(of, schema.items ?? {})}` : types.join(' or ')
 }
 
