@@ -41,7 +41,7 @@ static const struct series all[] = {
     SERIES("payload_published_bytes_total", COUNTER, payload_bytes_published,
            "Payload bytes of acknowledged messages."),
     SERIES("publish_refused_total", COUNTER, publish_refused,
-           "Publish requests refused with 429, 503 or 507."),
+           "Publish requests, or lines of a batch, refused with 429, 503 or 507."),
     SERIES("backlog_messages", GAUGE, backlog_messages,
            "Waiting messages, summed over publishers."),
     SERIES("dead_messages", GAUGE, dead_messages, "Dead letters, summed over publishers."),
