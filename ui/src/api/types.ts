@@ -107,7 +107,7 @@ export interface paths {
         post?: never;
         /**
          * Erase a message
-         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. Needs feature level 6.
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded.
          */
         delete: operations["eraseMessage"];
         options?: never;
@@ -276,7 +276,7 @@ export interface paths {
         put?: never;
         /**
          * Cancel scheduled messages
-         * @description Cancels all scheduled messages with one ordering key. No publisher gets them, not even a future one, unless you retry them by id. A token of the role `publish` may also do this if it has `may_cancel`. Needs feature level 6.
+         * @description Cancels all scheduled messages with one ordering key. No publisher gets them, not even a future one, unless you retry them by id. A token of the role `publish` may also do this if it has `may_cancel`.
          */
         post: operations["cancelMessages"];
         delete?: never;
@@ -302,7 +302,7 @@ export interface paths {
         put?: never;
         /**
          * Erase the messages of an ordering key
-         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. Needs feature level 6.
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded.
          */
         post: operations["eraseMessages"];
         delete?: never;
@@ -432,7 +432,7 @@ export interface paths {
         put?: never;
         /**
          * Receive messages over a link
-         * @description Only another Postoffice sends this request, from a publisher of type `postoffice`. Needs feature level 5.
+         * @description Only another Postoffice sends this request, from a publisher of type `postoffice`.
          */
         post: operations["takeLink"];
         /**
@@ -752,7 +752,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were queued below feature level 7 are still sent. So are messages that were discarded before the publisher reached them, and that the replay has put back into the backlog.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were discarded before the publisher reached them, and that the replay has put back into the backlog, are still sent.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -1295,7 +1295,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
+            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -1334,7 +1334,7 @@ export interface components {
             /** @description JSON pointers into the payload, such as `/customer/id`, that are indexed for fast searches. */
             indexed_fields?: string[] | null;
         };
-        /** @description Absent fields are not changed; a blank one is set to its default. */
+        /** @description Absent options are not changed; a blank one is set to its default. */
         TopicChange: {
             /** @description For origin polling: the URL at which your application lists the messages that it could not publish. Required with `recovery_enabled`. Default: none. */
             origin_host?: string | null;
@@ -1350,7 +1350,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. Needs feature level 5. */
+            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -1392,8 +1392,12 @@ export interface components {
             indexed_fields?: string[] | null;
         };
         Topic: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The topic's id.
+             */
             id: number;
+            /** @description The name by which requests refer to it. */
             name: components["schemas"]["TopicName"];
             origin_host: string | null;
             recovery_enabled: boolean;
@@ -1430,16 +1434,31 @@ export interface components {
             inbox_challenge: string | null;
             /** @description Counts of the inbox's requests on all nodes since the leader's process started. null without an inbox, and in a local read. */
             inbox_requests?: {
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description Webhooks that were stored.
+                 */
                 stored: number;
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description Duplicates, which were not stored again.
+                 */
                 repeated: number;
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description Requests that got an error.
+                 */
                 refused: number;
-                /** @enum {string|null} */
+                /**
+                 * @description The inbox's problem, if any: it keeps refusing requests, a body was too large, or a known id came with another body.
+                 * @enum {string|null}
+                 */
                 trouble: "only_refuses" | "too_large" | "id_reused" | null;
             } | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the topic was created.
+             */
             created_at: string;
             /**
              * Format: int64
@@ -1472,7 +1491,10 @@ export interface components {
                 state: "ok" | "backing_off";
                 /** @description Why the last poll failed, or why an entry stayed at the host. */
                 last_error: string | null;
-                /** Format: date-time */
+                /**
+                 * Format: date-time
+                 * @description When the next poll is due.
+                 */
                 next_poll_at: string | null;
                 /**
                  * Format: int64
@@ -1488,17 +1510,27 @@ export interface components {
         };
         /** @description Requests that one node has refused with the same reason and header names. The status 200 stands for a webhook with a known id but a different body. */
         Refusal: {
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the last of them arrived.
+             */
             last_at: string;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The number of requests.
+             */
             count: number;
             /**
              * Format: int64
              * @description The node that received them.
              */
             node: number;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The HTTP status that they got.
+             */
             status: number;
+            /** @description Why they were refused. */
             reason: string;
             /**
              * Format: int64
@@ -1509,7 +1541,7 @@ export interface components {
             headers: string[];
         };
         /**
-         * @description Selects messages: all clauses must match. A value may be `{"prefix": STRING}`. `{"not": VALUE or array}` matches any other value, and a missing one. Both need feature level 5. `*` is not a wildcard.
+         * @description Selects messages: all clauses must match. A value may be `{"prefix": STRING}`. `{"not": VALUE or array}` matches any other value, and a missing one. `*` is not a wildcard.
          * @example {
          *       "attributes": {
          *         "kind": [
@@ -1541,7 +1573,7 @@ export interface components {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /**
-             * @description `http` delivers to a URL or a pull target. `pubsub` delivers to Google Cloud Pub/Sub (feature level 3). `postoffice` is a link to another Postoffice (feature level 5). Default: http.
+             * @description `http` delivers to a URL or a pull target. `pubsub` delivers to Google Cloud Pub/Sub. `postoffice` is a link to another Postoffice. Default: http.
              * @enum {string|null}
              */
             type?: "http" | "pubsub" | "postoffice" | "" | null;
@@ -1766,7 +1798,10 @@ export interface components {
          */
         Class: "ok" | "timeout" | "connect" | "dns" | "tls" | "policy" | "http_1xx" | "http_3xx" | "http_4xx" | "http_5xx" | "protocol" | "expired";
         DeliveryError: {
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the attempt failed.
+             */
             at: string | null;
             /**
              * Format: int64
@@ -1780,15 +1815,29 @@ export interface components {
         /** @enum {string} */
         HistoryType: "topic" | "publisher" | "circuit" | "leader";
         HistoryEntry: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The entry's id.
+             */
             id: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it happened.
+             */
             at: string;
+            /** @description What the entry is about. */
             type: components["schemas"]["HistoryType"];
-            /** @enum {string} */
+            /**
+             * @description What happened.
+             * @enum {string}
+             */
             action: "created" | "changed" | "deleted" | "paused" | "resumed" | "opened" | "closed" | "elected";
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The id of the publisher concerned, if any.
+             */
             publisher: number | null;
+            /** @description The topic concerned, if any. */
             topic: string | null;
             /** @description Where the publisher sends now; null: it was deleted, or it is about no publisher. */
             target: string | null;
@@ -1819,18 +1868,31 @@ export interface components {
              * @description Deliveries that became dead letters by such an attempt.
              */
             dead: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the first of these requests failed.
+             */
             first_at: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the last one failed.
+             */
             last_at: string;
             /** @description The start of the last response body, or the last error. */
             text: string | null;
         };
         Publisher: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             id: number;
+            /** @description The topic whose messages it delivers. */
             topic: components["schemas"]["TopicName"];
-            /** @enum {string} */
+            /**
+             * @description The kind of target; `postoffice` is a link.
+             * @enum {string}
+             */
             type: "http" | "pubsub" | "postoffice";
             target: string;
             /** Format: int64 */
@@ -1915,7 +1977,10 @@ export interface components {
             state: "active" | "paused" | "throttled" | "circuit_open";
             /** @description Why the publisher is in this state, such as the reason for a pause. */
             state_reason: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When that state began.
+             */
             state_since: string | null;
             /** @description The name of a token, or `anonymous`; null: not paused, or paused by the target's 410. */
             paused_by: string | null;
@@ -1924,9 +1989,15 @@ export interface components {
              * @description When the next attempt is due, if one is planned.
              */
             next_attempt_at: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the publisher was created.
+             */
             created_at: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it was last changed.
+             */
             updated_at: string | null;
             /**
              * Format: int64
@@ -1978,7 +2049,10 @@ export interface components {
              * @description Since when the oldest message of the backlog has waited.
              */
             oldest_undelivered_at: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it last delivered a message.
+             */
             last_delivered_at: string | null;
             /** @description The most recent failure; null if there is none. */
             last_error: components["schemas"]["DeliveryError"] | null;
@@ -2009,9 +2083,15 @@ export interface components {
              * @description The number of earlier failures that have counted toward `max_attempts`, plus one, so several requests can have the same number. A test has none.
              */
             number: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the request began.
+             */
             started_at: string | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description How long the request took.
+             */
             duration_ms: number;
             /**
              * Format: int64
@@ -2030,7 +2110,7 @@ export interface components {
             response_headers?: {
                 [key: string]: string;
             } | null;
-            /** @description The request's headers, up to 2 KiB. Credentials and the values of the publisher's own headers are `***`, and so is the signature for the role read. null: the request did not go out, succeeded at the first attempt, went to Pub/Sub, or was made below feature level 4. */
+            /** @description The request's headers, up to 2 KiB. Credentials and the values of the publisher's own headers are `***`, and so is the signature for the role read. null: the request did not go out, succeeded at the first attempt, or went to Pub/Sub. */
             headers?: {
                 [key: string]: string;
             } | null;
@@ -2047,8 +2127,12 @@ export interface components {
             target: string;
             /** @description The publisher's current target. Absent if it equals `target`. */
             publisher_target?: string;
-            /** @enum {string} */
+            /**
+             * @description The publisher's type.
+             * @enum {string}
+             */
             type: "http" | "pubsub" | "postoffice";
+            /** @description How far the delivery has got. */
             state: components["schemas"]["DeliveryState"];
             /**
              * Format: int64
@@ -2080,6 +2164,7 @@ export interface components {
             explanation?: components["schemas"]["Explanation"] | null;
         };
         Link: {
+            /** @description The topic that receives the messages. */
             topic: components["schemas"]["TopicName"];
             /** @description The name of the token that the site used last. */
             site: string;
@@ -2105,9 +2190,15 @@ export interface components {
              * @description How many of them are flagged as possible duplicates.
              */
             maybe_duplicates: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the link's first request arrived.
+             */
             first_contact_at: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When its last request or heartbeat was recorded.
+             */
             last_contact_at: string;
             /**
              * Format: date-time
@@ -2131,11 +2222,11 @@ export interface components {
              * @description The highest position that the link has brought.
              */
             reached: number;
-            /** @description From feature level 7 on: the centre derives hashed public ids, so lines may leave them out. */
+            /** @description true: the centre derives hashed public ids, so lines may leave them out. */
             hashes?: boolean;
             /**
              * Format: int64
-             * @description From feature level 6 on: a number that a restore changes.
+             * @description A number that a restore of the centre changes.
              */
             centre?: number;
             /**
@@ -2155,6 +2246,7 @@ export interface components {
                  * @description The message's index in the request, from 0.
                  */
                 line: number;
+                /** @description Why it was refused. */
                 error: string;
             }[];
         };
@@ -2162,9 +2254,14 @@ export interface components {
         Provenance: {
             /** @description The names of the tokens that have brought it, the last one first, joined by /. */
             origin: string;
+            /** @description The id that all copies of the message share. Use it to deduplicate. */
             origin_id: components["schemas"]["PublicId"];
+            /** @description The public id that publishing returned at the site. */
             public_id: components["schemas"]["PublicId"];
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the site accepted the message.
+             */
             received_at: string;
             /** @description It may be stored twice. */
             maybe_duplicate: boolean;
@@ -2178,9 +2275,11 @@ export interface components {
              */
             id: number;
             public_id: components["schemas"]["PublicId"];
+            /** @description The message's topic. */
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description The strings by which filters and searches select it. */
             attributes: {
                 [key: string]: string;
             };
@@ -2230,9 +2329,11 @@ export interface components {
              */
             id: number;
             public_id: components["schemas"]["PublicId"];
+            /** @description The message's topic. */
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description The strings by which filters and searches select it. */
             attributes: {
                 [key: string]: string;
             };
@@ -2321,7 +2422,7 @@ export interface components {
             warnings?: components["schemas"]["Warnings"];
         };
         /**
-         * @description Later versions may add kinds.
+         * @description The kind of problem.
          * @enum {string}
          */
         TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "catching_up" | "no_publisher" | "scheduled";
@@ -2335,11 +2436,19 @@ export interface components {
             severity: components["schemas"]["Severity"];
             /** @description What the problem is about, in words: `topic orders`, `node 2` or `cluster`. */
             subject: string;
+            /** @description The topic concerned, if any. */
             topic: string | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The id of the publisher concerned, if any.
+             */
             publisher: number | null;
+            /** @description The site concerned, if any. */
             site: string | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The id of the node concerned, if any.
+             */
             node: number | null;
             /**
              * Format: date-time
@@ -2359,38 +2468,63 @@ export interface components {
         HostTrouble: {
             kind: components["schemas"]["TroubleKind"];
             severity: components["schemas"]["Severity"];
+            /** @description The `host` that the publishers share. */
             host: string;
             /** @description A few words, such as `answers 500`. */
             cause: string;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The number of publishers.
+             */
             publishers: number;
             /**
              * Format: int64
              * @description The number of waiting, dead or ambiguous messages, depending on `kind`.
              */
             messages: number;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The id of the publisher that has waited longest.
+             */
             publisher: number;
+            /** @description Its topic. */
             topic: string;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description The time of its oldest waiting message.
+             */
             since: string | null;
+            /** @description A description of the problem. */
             text: string;
+            /** @description A reason, or the text of the last failure. */
             detail: string | null;
+            /** @description The next step. */
             advice: string;
+            /** @description A command for that step. */
             command: string | null;
         };
         FormerPublisher: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The publisher's id.
+             */
             id: number;
+            /** @description Its topic. */
             topic: string;
-            /** @enum {string} */
+            /**
+             * @description Its type.
+             * @enum {string}
+             */
             type: "http" | "pubsub" | "postoffice";
             /** @description The former target, with its path masked. null: this entry stands for all publishers that are no longer remembered. */
             target: string | null;
+            /** @description Its former name. */
             name: string | null;
+            /** @description true: it was deleted. false: it has another name or target now. */
             deleted: boolean;
         };
         TroubleList: {
+            /** @description The current problems. */
             data: components["schemas"]["Trouble"][];
             /** @description The problems of publishers, grouped by host: the 20 largest groups of each kind. */
             hosts?: components["schemas"]["HostTrouble"][];
@@ -2403,7 +2537,10 @@ export interface components {
             counts: {
                 kind: components["schemas"]["TroubleKind"];
                 severity: components["schemas"]["Severity"];
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description The number of problems of this kind.
+                 */
                 count: number;
                 /** @description A command that shows more of them. */
                 command: string;
@@ -2411,7 +2548,10 @@ export interface components {
         };
         /** @description What holds a publisher up, and what to do about it. */
         Diagnosis: {
-            /** @enum {string} */
+            /**
+             * @description The main cause, for programs.
+             * @enum {string}
+             */
             cause: "paused" | "absent" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
             /** @description The same as a sentence. */
             text: string;
@@ -2438,6 +2578,7 @@ export interface components {
              * @description The publisher's id.
              */
             publisher: number;
+            /** @description The state of the delivery. */
             state: components["schemas"]["DeliveryState"];
             /**
              * @description The first reason that applies.
@@ -2460,13 +2601,17 @@ export interface components {
             diagnosis: components["schemas"]["Diagnosis"] | null;
             /** @description Details of the reason. */
             details: {
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description The attempts that have counted toward `max_attempts`.
+                 */
                 attempts: number;
                 /**
                  * Format: int64
                  * @description Id of the message that must finish first.
                  */
                 blocking_message?: number;
+                /** @description The ordering key that the message waits for. */
                 key?: string;
                 /**
                  * Format: int64
@@ -2475,6 +2620,7 @@ export interface components {
                 ahead?: number;
                 /** @description The clause of the filter that does not match. */
                 clause?: string | null;
+                /** @description The reason that was given for the pause. */
                 pause_reason?: string | null;
                 /** @description The name of a token, or `anonymous`; null: paused by the target's 410. */
                 paused_by?: string | null;
@@ -2483,7 +2629,9 @@ export interface components {
                  * @description Consecutive failures.
                  */
                 failures?: number;
+                /** @description The failure because of which the circuit breaker is open. */
                 error?: components["schemas"]["DeliveryError"] | null;
+                /** @description The message's most recent failure. */
                 last_error?: components["schemas"]["DeliveryError"] | null;
             };
         };
@@ -2537,13 +2685,18 @@ export interface components {
              * @description How long you have to report the result.
              */
             seconds_timeout: number;
-            /** @enum {string} */
+            /**
+             * @description The publisher's `method`.
+             * @enum {string}
+             */
             method: "POST" | "PUT" | "PATCH";
             /** @description The path and query of the target. */
             path: string;
+            /** @description The request's headers, including any signature. */
             headers: {
                 [key: string]: string;
             };
+            /** @description The body, if it is UTF-8. */
             body?: string;
             /** @description For a body that is not UTF-8. */
             body_base64?: string;
@@ -2587,7 +2740,7 @@ export interface components {
             q?: string | null;
             /** @description Only messages that match this filter. */
             filter?: components["schemas"]["Filter"] | null;
-            /** @description A replay whose `state` names `filtered` normally bypasses the publisher's filter. true applies the current filter anyway, which is what you want after widening it. Needs feature level 6. */
+            /** @description A replay whose `state` names `filtered` normally bypasses the publisher's filter. true applies the current filter anyway, which is what you want after widening it. */
             apply_filter?: boolean | null;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
@@ -2602,9 +2755,9 @@ export interface components {
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description Scopes the token to these topics. Required for the role `subscribe`. Default: all topics. */
             topics?: components["schemas"]["TopicName"][] | null;
-            /** @description true: a token of the role `publish` may cancel scheduled messages by their ordering key. Needs feature level 6. */
+            /** @description true: a token of the role `publish` may cancel scheduled messages by their ordering key. */
             may_cancel?: boolean | null;
-            /** @description From this time on the token gets 401, and it is removed. Default: never. It needs feature level 5, as does the role subscribe. */
+            /** @description From this time on the token gets 401, and it is removed. Default: never. */
             expires_at?: string | null;
         };
         SignIn: {
@@ -2616,7 +2769,10 @@ export interface components {
             needed: boolean;
             /** @description The name of the caller's token; null without one. */
             name: string | null;
-            /** @enum {string|null} */
+            /**
+             * @description What the caller may do.
+             * @enum {string|null}
+             */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | null;
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2627,8 +2783,12 @@ export interface components {
             expires_at: string | null;
             /** @description --cluster-name of this node. */
             cluster_name: string | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The id of the node that responds.
+             */
             node: number;
+            /** @description The version of its program. */
             version: string;
         };
         TokenRotation: {
@@ -2636,8 +2796,12 @@ export interface components {
             overlap_seconds?: number | null;
         };
         Token: {
+            /** @description The token's unique name. */
             name: string;
-            /** @enum {string} */
+            /**
+             * @description What the token may do.
+             * @enum {string}
+             */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2658,12 +2822,19 @@ export interface components {
              * @description An earlier secret works until then; null: none does.
              */
             overlap_ends_at?: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it was created.
+             */
             created_at: string;
         };
         TokenMade: {
+            /** @description The token's unique name. */
             name: string;
-            /** @enum {string} */
+            /**
+             * @description What the token may do.
+             * @enum {string}
+             */
             role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
@@ -2684,15 +2855,24 @@ export interface components {
              * @description An earlier secret works until then; null: none does.
              */
             overlap_ends_at?: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it was created.
+             */
             created_at: string;
             /** @description The token's secret. */
             token: string;
         };
         AuditEntry: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The entry's id.
+             */
             id: number;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the change was made.
+             */
             at: string;
             /** @description The name of a token, `anonymous` or `system`. */
             who: string;
@@ -2700,6 +2880,7 @@ export interface components {
             action: string;
             /** @description What was changed, such as `publisher/7`. */
             subject: string;
+            /** @description The `x-request-id` of the request that made the change. */
             request_id: string | null;
             /** @description The object before the change; null: it did not exist. */
             before: {
@@ -2711,13 +2892,18 @@ export interface components {
             } | null;
         };
         TargetRequest: {
-            /** @enum {string} */
+            /**
+             * @description The publisher's `method`.
+             * @enum {string}
+             */
             method: "POST" | "PUT" | "PATCH";
+            /** @description Where the request would go. */
             url: string;
             /** @description Credentials and the values of the publisher's own headers are `***`. The signature is valid for this moment. */
             headers: {
                 [key: string]: string;
             };
+            /** @description The body, if it is UTF-8; otherwise null. */
             body: string | null;
             /** @description The body, if it is not UTF-8; otherwise null. */
             body_base64: string | null;
@@ -2728,18 +2914,29 @@ export interface components {
             from: string | number | null;
             /** @description A message id, or a time of publishing. */
             to: string | number | null;
+            /** @description The selected states. */
             state: components["schemas"]["DeliveryState"][] | null;
+            /** @description The class of the last error. */
             class: components["schemas"]["FailureClass"] | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The HTTP status of the last error.
+             */
             status: number | null;
+            /** @description The ordering key. */
             key: string | null;
+            /** @description The string that payloads must contain. */
             q: string | null;
             /** @description The publisher's filter holds although `state` names filtered. */
             apply_filter?: boolean;
+            /** @description The filter that messages must match. */
             filter: components["schemas"]["Filter"] | null;
         };
         Replay: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description The replay's id.
+             */
             id: number;
             /**
              * Format: int64
@@ -2750,9 +2947,15 @@ export interface components {
             topic: string | null;
             /** @description Where the publisher sends now; null: it was deleted. */
             target: string | null;
-            /** @enum {string} */
+            /**
+             * @description Whether it still runs, or how it ended.
+             * @enum {string}
+             */
             state: "running" | "done" | "cancelled";
-            /** @enum {string} */
+            /**
+             * @description What it does with the matching messages.
+             * @enum {string}
+             */
             action: "send" | "discard";
             request: components["schemas"]["ReplayRequest"];
             /**
@@ -2775,28 +2978,55 @@ export interface components {
              * @description Those of `done` that were delivered; null, also in the next three: the replay was started by an older version.
              */
             delivered: number | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description Those that became dead letters.
+             */
             dead: number | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description Those whose outcome is unknown.
+             */
             ambiguous: number | null;
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description Those that were discarded.
+             */
             discarded: number | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When the replay started.
+             */
             started_at: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When it finished or was cancelled.
+             */
             ended_at: string | null;
             /** @description The name of a token, or `anonymous`. */
             asked_by: string | null;
             /** @description State of its publisher while the replay runs; explains a delay. */
             publisher_state: {
+                /** @description false: paused. */
                 active: boolean;
-                /** @enum {string} */
+                /**
+                 * @description The publisher's `state`.
+                 * @enum {string}
+                 */
                 state: "active" | "paused" | "throttled" | "circuit_open";
+                /** @description Why it is in this state. */
                 state_reason: string | null;
-                /** Format: date-time */
+                /**
+                 * Format: date-time
+                 * @description When that state began.
+                 */
                 state_since: string | null;
+                /** @description Who has paused it. */
                 paused_by: string | null;
-                /** Format: date-time */
+                /**
+                 * Format: date-time
+                 * @description When its next attempt is due.
+                 */
                 next_attempt_at: string | null;
             } | null;
         };
@@ -2837,7 +3067,10 @@ export interface components {
             raft: string;
         };
         Member: {
-            /** Format: int64 */
+            /**
+             * Format: int64
+             * @description Its `--node-id`.
+             */
             id: number;
             /**
              * @description A learner is still catching up, and does not vote.
@@ -2848,8 +3081,12 @@ export interface components {
             raft: string;
             /** @description URL of the member's API. */
             url: string | null;
-            /** @enum {string} */
+            /**
+             * @description `fetching`: it is downloading a snapshot. `quarantined`: it does not take part because of a fault.
+             * @enum {string}
+             */
             state: "leader" | "follower" | "unreachable" | "fetching" | "quarantined";
+            /** @description Why the member is in this state. */
             state_reason: string | null;
             /**
              * Format: int64
@@ -2868,19 +3105,29 @@ export interface components {
             level_known: number | null;
             /** @description Hash of its last durable state. Members with the same applied index have the same hash. */
             state_hash: string | null;
+            /** @description The version of its program. */
             version: string | null;
             /**
              * Format: date-time
              * @description When this node last heard of it; null: it is reachable, or was not since this node has started.
              */
             unreachable_since: string | null;
-            /** Format: date-time */
+            /**
+             * Format: date-time
+             * @description When its process started.
+             */
             started_at: string | null;
             /** @description The disk with its store. */
             disk: {
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description Free bytes.
+                 */
                 free: number;
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description The disk's size in bytes.
+                 */
                 total: number;
                 /**
                  * Format: int64
@@ -2895,19 +3142,27 @@ export interface components {
             store_bytes: number | null;
             /** @description The recent mean duration of an fsync of the log. */
             sync_ms: number | null;
+            /** @description The progress of the snapshot that the member is downloading. */
             progress: {
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description Bytes received so far.
+                 */
                 bytes: number;
                 /**
                  * Format: int64
                  * @description The approximate total.
                  */
                 of: number;
-                /** Format: int64 */
+                /**
+                 * Format: int64
+                 * @description The download rate.
+                 */
                 bytes_per_second: number;
             } | null;
         };
         Cluster: {
+            /** @description The cluster's UUID. */
             cluster_id: string | null;
             /**
              * Format: int64
@@ -2951,6 +3206,7 @@ export interface components {
              * @description The setting `--retention-min`, if it is set.
              */
             retention_min_seconds?: number;
+            /** @description All voters and learners. */
             members: components["schemas"]["Member"][];
         };
         Transfer: {
@@ -2961,7 +3217,10 @@ export interface components {
             to?: number | null;
         };
         Health: {
-            /** @enum {string} */
+            /**
+             * @description `ok` if the node is live.
+             * @enum {string}
+             */
             status: "ok" | "ko";
         };
         Stats: {
@@ -2975,8 +3234,12 @@ export interface components {
              * @description Start of the data: the node was not running before.
              */
             since: string;
-            /** @enum {integer} */
+            /**
+             * @description The length of an interval.
+             * @enum {integer}
+             */
             step_seconds: 1 | 60;
+            /** @description One for each interval, oldest first. */
             points: components["schemas"]["StatsPoint"][];
         };
         StatsPoint: {
@@ -3498,7 +3761,7 @@ export interface operations {
     publishBatch: {
         parameters: {
             query?: {
-                /** @description `topic`: the lines of one topic are stored all or none, and share one idempotency key. Needs feature level 4. */
+                /** @description `topic`: the lines of one topic are stored all or none, and share one idempotency key. */
                 group?: "topic";
             };
             header?: {
@@ -3586,7 +3849,10 @@ export interface operations {
                      *     }
                      */
                     "application/json": {
-                        /** Format: int64 */
+                        /**
+                         * Format: int64
+                         * @description The message's id within this cluster.
+                         */
                         id: number;
                         warnings?: components["schemas"]["Warnings"];
                     };
@@ -4217,6 +4483,7 @@ export interface operations {
                 content: {
                     "application/json": {
                         data: {
+                            /** @description The options that a PATCH would change. */
                             changes: string[];
                         };
                     };
@@ -4597,13 +4864,25 @@ export interface operations {
                         next_cursor: string | null;
                         /** @description Sums over all matching publishers, not only this page. */
                         totals: {
-                            /** Format: int64 */
+                            /**
+                             * Format: int64
+                             * @description The number of publishers.
+                             */
                             publishers: number;
-                            /** Format: int64 */
+                            /**
+                             * Format: int64
+                             * @description Waiting messages.
+                             */
                             backlog: number;
-                            /** Format: int64 */
+                            /**
+                             * Format: int64
+                             * @description Dead letters.
+                             */
                             dead: number;
-                            /** Format: int64 */
+                            /**
+                             * Format: int64
+                             * @description Messages whose outcome is unknown.
+                             */
                             ambiguous: number;
                         };
                     };
@@ -4695,7 +4974,7 @@ export interface operations {
     deletePublisher: {
         parameters: {
             query?: {
-                /** @description true: delete the publisher only if it has no waiting, scheduled, dead or ambiguous messages. Needs feature level 4, which checks only waiting messages. */
+                /** @description true: delete the publisher only if it has no waiting, scheduled, dead or ambiguous messages. */
                 if_settled?: boolean;
             };
             header?: {
@@ -5022,6 +5301,7 @@ export interface operations {
                 content: {
                     "application/json": {
                         data: {
+                            /** @description The options that a PATCH would change. */
                             changes: string[];
                         };
                     };
@@ -5548,7 +5828,10 @@ export interface operations {
                 content: {
                     "application/json": {
                         data: {
-                            /** @enum {string} */
+                            /**
+                             * @description `none`: the leader has no file. `held`: the cluster was restored, so changes that would start deliveries are held back. `differs`: something that the file defines was changed manually.
+                             * @enum {string}
+                             */
                             state: "none" | "applying" | "applied" | "held" | "failed" | "differs";
                             /** @description Why a part of the file is not applied. */
                             reason: string | null;
@@ -5873,7 +6156,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The token is defined in a node's tokens file, or the feature level is too low. */
+            /** @description The token is defined in a node's tokens file. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
