@@ -63,9 +63,9 @@ def enum_lacks_its_type(schema):
 
 
 def required_json_value_cannot_be_null(schema):
-    """A field without a type may be null, but NSwag throws on that unless it has x-nullable."""
+    """A field without a type may be null, but NSwag throws on that unless oneOf names null."""
     return any(
-        name in schema.get("required", []) and not types(field) and not field.get("x-nullable")
+        name in schema.get("required", []) and not types(field)
         for name, field in schema.get("properties", {}).items()
     )
 

@@ -2284,7 +2284,7 @@ export interface components {
                 [key: string]: string;
             };
             /** @description Any JSON value, byte for byte as it was published. */
-            payload: unknown;
+            payload: unknown | null;
             /**
              * @description How the payload holds the body that an inbox has received: as it is, as a string, or as a string in base64. null: it did not come through an inbox.
              * @enum {string|null}
@@ -2372,7 +2372,7 @@ export interface components {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
-            payload: unknown;
+            payload: unknown | null;
             /** @description Up to 100 string values of up to 1,024 bytes, for filters and searches. The default `body_format` does not deliver them. */
             attributes?: {
                 [key: string]: string;
@@ -2402,7 +2402,7 @@ export interface components {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
-            payload: unknown;
+            payload: unknown | null;
             /** @description Up to 100 string values of up to 1,024 bytes, for filters and searches. The default `body_format` does not deliver them. */
             attributes?: {
                 [key: string]: string;
@@ -3305,7 +3305,7 @@ export interface components {
              * @enum {string}
              */
             payload_encoding?: "json" | "text" | "base64";
-            payload: unknown;
+            payload: unknown | null;
         };
         /** @description body_format: payload_with_attributes, for payloads that are objects; others are unchanged. */
         PayloadWithAttributes: {
