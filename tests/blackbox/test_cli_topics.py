@@ -410,7 +410,7 @@ def test_a_change_is_told_briefly(node):
         (
             ["publisher", "create", "-t", "orders", "--target", target, "--ordering=key",
              "--max-attempts=100", "--bearer-token=hidden", f"--secret=whsec_{'A' * 32}"],
-            f"publisher 1 is created to deliver the topic orders to {target}\n"
+            f"publisher 1 is created to deliver messages from the topic orders to {target}\n"
             "  with ordering = key, secret = ***, bearer_token = ***\n"
             "  `postoffice publisher test 1' sends a test request to the target",
         ),

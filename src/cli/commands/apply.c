@@ -182,7 +182,7 @@ static void print_value(struct encoder *out, const json_t *value)
 {
     char *text = json_tree_text(value);
     if (json_is_null(value) && terminal_is_output())
-        encoder_print(out, "(not set)");
+        encoder_print(out, "the default");
     else if (text != NULL)
         terminal_escape_json(out, slice_text(text));
     free(text);
@@ -229,9 +229,8 @@ static void print_plan(const struct plan *plan)
         if (change->loses != NULL)
             encoder_print(&out, "    lost with it: %s\n", change->loses);
         if (change->refusal != NULL && terminal_is_output())
-            encoder_print(
-                &out,
-                "    This entry of the file will be skipped. The error at the end says why.\n");
+            encoder_print(&out, "    This entry of the file will be skipped, because of an error "
+                                "that is printed below.\n");
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");

@@ -43,7 +43,7 @@ static void tell_options(const json_t *data)
 
 static void show_created(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is created%s to deliver the topic %s to %s",
+    outcome_print(data, "publisher %s is created%s to deliver messages from the topic %s to %s",
                   publisher_label(invocation, json_count_of(data, "id")),
                   flag_given(invocation, "paused") ? ", paused," : "", json_text_of(data, "topic"),
                   json_text_of(data, "target"));

@@ -162,9 +162,7 @@ static void show_stopped(const json_t *data)
                   done - count_put_back(data) - json_count_of(data, "discarded"));
     if (left > 0)
         outcome_hint("The other %lld messages of the replay will not be sent again. Cancelling "
-                     "cannot stop requests that have already begun. If the replay was started "
-                     "before your upgrade to 0.6.0, some "
-                     "more of its messages may still be sent.",
+                     "cannot stop requests that have already begun.",
                      left);
     warn_of_backlog(data);
 }

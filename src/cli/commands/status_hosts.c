@@ -61,7 +61,7 @@ void status_hosts_summarize(struct encoder *out, const json_t *hosts)
         width = strlen(name) > width ? strlen(name) : width;
     }
     if (json_object_size(worst) > 0)
-        encoder_print(out, "%s%s%zu %s attention:%s\n", terminal_colour_on(COLOUR_BAD),
+        encoder_print(out, "%s%s%zu target %s attention:%s\n", terminal_colour_on(COLOUR_BAD),
                       has_more ? "More than " : "", json_object_size(worst),
                       json_object_size(worst) == 1 ? "host needs" : "hosts need",
                       terminal_colour_off(COLOUR_BAD));

@@ -369,7 +369,7 @@ static long long count_losses(const struct invocation *invocation, struct encode
     if (plan_count_losses(counts, &undelivered) != 0)
         encoder_print(out,
                       terminal_is_output()
-                          ? ". Some of the topic's messages have not been delivered yet (%s)"
+                          ? ". Together, the topic's publishers have unfinished deliveries (%s)"
                           : "; not delivered: %s",
                       encoder_text(&undelivered));
     json_decref(counts);

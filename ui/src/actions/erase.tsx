@@ -57,8 +57,8 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                 </fieldset>
             )}
             <p class="soft">
-                The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Earlier backups, targets
-                and linked Postoffice clusters keep their copies of the message.
+                The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Copies in existing backups are not erased,
+                nor are copies that were already delivered to targets or to other Postoffice clusters.
             </p>
             <Trouble problem={problem} />
         </ActionDialog>

@@ -11,7 +11,7 @@ import { bytes, count } from '../words/number.ts'
 import { inboxKinds } from './options.ts'
 
 function Refusals({ of: refusals }: { of: Refusal[] }) {
-    if (refusals.length === 0) return <p class="soft">No requests have been refused since this node started.</p>
+    if (refusals.length === 0) return <p class="soft">No incoming webhooks have been refused since this node started.</p>
     return (
         <Table
             label="Refused requests"

@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'Enter the URL that receives the messages. For a worker that polls for its messages, enter pull://worker/jobs, where “worker” is the name of its API token and “jobs” is any path.',
+        hint: 'Enter the URL that receives the messages. If a worker fetches the messages itself, enter pull://TOKEN_NAME/LABEL instead. TOKEN_NAME is the name of the worker’s API token, and you can choose any LABEL.',
         kind: 'text',
         required: true,
         first: true,
@@ -85,7 +85,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'max_attempts',
         label: 'Maximum attempts',
-        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. While the receiver is down (it is unreachable, or the circuit breaker is open), failed attempts do not count towards the maximum.',
+        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. An outage does not use up the attempts: they are not counted while the receiver is unreachable, or is considered down after repeated failures.',
         kind: 'number',
         usual: '100',
     },
@@ -165,7 +165,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'guarantee',
         label: 'When it is not known whether a message arrived',
-        hint: 'If a request ends in a timeout, a 502 or 504, a broken connection or a crash, Postoffice cannot know whether the message arrived.',
+        hint: 'After a timeout, a 502 or 504, a broken connection or a crash of Postoffice, a message may or may not have arrived. Choose whether to send such a message again.',
         kind: 'choice',
         choices: [
             ['at_least_once', 'Redeliver it, flagged as a possible duplicate'],
@@ -182,7 +182,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Your secrets for incoming webhooks are never used to sign requests to a customer.',
+        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Requests to a customer are signed only with the publisher’s own secret.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -216,7 +216,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'body_template',
         label: 'Body template',
-        hint: 'Enter the JSON to send in place of the message’s payload. Placeholders in the template are replaced by fields of the message.',
+        hint: 'Enter the JSON to send in place of the message’s payload. A placeholder such as {{/payload/id}} is replaced by that field of the message.',
         kind: 'code',
         example: '{"text": "Order {{/payload/id}} is paid"}',
     },
@@ -255,7 +255,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'ca_certificate',
         label: 'Trusted certificate',
-        hint: 'If the receiver has a self-signed certificate or a private CA, paste that certificate in PEM format.',
+        hint: 'Paste the receiver’s self-signed certificate, or the certificate of your private CA, in PEM format.',
         kind: 'code',
     },
     {
@@ -403,7 +403,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_challenge',
         label: 'Location of the URL test code',
-        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the query parameter (such as hub.challenge), header or JSON pointer in which the webhook’s sender puts its test code.',
+        hint: 'Some webhook senders test your URL by sending a random code, which Postoffice must return in its response. Enter the name of the query parameter or header that carries the code, such as hub.challenge. If the code is in a JSON body, enter its path, such as /challenge.',
         kind: 'text',
         usual: 'none',
         shown: ({ inbox = '' }) => inbox !== '',
@@ -411,7 +411,7 @@ export const topicOptions: Option[] = [
     {
         name: 'inbox_headers',
         label: 'Further headers to keep',
-        hint: 'Enter one header per line, to be stored as an attribute of the message. A name that ends in *, such as x-shop-*, matches all headers with that prefix.',
+        hint: 'Enter one header name per line. These headers of incoming webhooks are stored as attributes of the message. A name that ends in *, such as x-shop-*, matches all headers with that prefix.',
         kind: 'lines',
         example: 'ce-*',
         first: true,
@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'If Postoffice is unreachable, your application can save its messages for Postoffice to fetch later. Enter the URL at which your application lists its saved messages.',
+        hint: 'Leave this field empty unless your application keeps messages in its own database when it fails to publish them. If it does, enter the URL from which Postoffice can fetch those messages, as the manual’s page “Origin polling” describes.',
         kind: 'text',
         usual: 'none',
         first: true,

@@ -140,14 +140,14 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 />
                 <TextField
                     label="Key"
-                    hint="Messages with the same key are delivered in order by publishers that are set to order by key."
+                    hint="Messages with the same key arrive in the order in which they were published, if the publisher has ordering by key turned on."
                     fault={faultOf(problem, '/key')}
                     value={key}
                     onChange={setKey}
                 />
                 <TextField
                     label="Send at"
-                    hint="Enter a time such as 17:05 or 2026-12-31T17:05, or leave it empty to send now."
+                    hint={zone.value.utc ? 'Enter a time in UTC, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.' : 'Enter a local time, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.'}
                     fault={faultOf(problem, '/schedule_at')}
                     value={when}
                     onChange={setWhen}

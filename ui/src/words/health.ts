@@ -51,7 +51,7 @@ export function isOutside(cluster: Cluster): boolean {
 /** Writes "Topic orders"; empty for the cluster. */
 export function subjectOf({ subject }: Trouble, isCustomer: boolean): string {
     if (subject === 'cluster') return ''
-    const words = isCustomer ? subject.replace(/^publisher/, 'endpoint') : subject
+    const words = isCustomer ? subject.replace(/^publisher/, 'endpoint').replace(/^(endpoint .*?) of .*/, '$1') : subject
     return words.charAt(0).toUpperCase() + words.slice(1)
 }
 

@@ -3,12 +3,13 @@
 const theirs: Record<string, string> = {
     publisher: 'endpoint',
     Publisher: 'Endpoint',
+    target: 'endpoint',
     ambiguous: 'unconfirmed',
     Ambiguous: 'Unconfirmed',
 }
 
 /** What users wrote stays: it is in quotes, follows the word "key", or is a part of a name or URL. */
-const ours = /“[^]*”|'[^' ]*'|key \S+|(?<=^|[\s(])([Aa] )?([Pp]ublisher|[Aa]mbiguous)(?=(?:s|[’']s)?[.,:?)]*(?:\s|$))/g
+const ours = /“[^]*”|'[^' ]*'|key \S+|(?<=^|[\s(])([Aa] )?([Pp]ublisher|target|[Aa]mbiguous)(?=(?:s|[’']s)?[.,:?)]*(?:\s|$))/g
 
 /** Rewrites a sentence of the web admin or of the node. */
 export function inCustomersWords(text: string): string {

@@ -22,7 +22,7 @@ test('an inbox is made in the form, shows its refusals, and keeps its secret', a
     await page.getByLabel('Signing secret').fill('the right one')
     await press(page, 'Create topic')
     await says(page, `${url}/in/github`)
-    await says(page, 'No requests have been refused')
+    await says(page, 'No incoming webhooks have been refused')
 
     assert.deepEqual([await post('another one'), await post('the right one')], [401, 200])
     await says(page, /401 The signature is wrong/)

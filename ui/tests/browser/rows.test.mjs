@@ -132,7 +132,7 @@ const subjects = {
         most: 21,
         begin: (at) => post(at, 'topics', { name: 't', inbox: 'github', inbox_secret: 'the right one' }),
         add: (at, n) => fetch(`${at.cluster.nodes[0].url}/in/t`, { method: 'POST', headers: { [`x-n${n}`]: '1' }, body: '1' }),
-        lists: [{ address: 'topics/t', rows: table('Refused requests'), none: 'No requests have been refused', size: 20, rest: null }],
+        lists: [{ address: 'topics/t', rows: table('Refused requests'), none: 'No incoming webhooks have been refused', size: 20, rest: null }],
     },
     sites: {
         most: 21,
