@@ -37,12 +37,10 @@ static void on_taken(void *context, uint64_t ticket, int code, uint64_t index,
 }
 
 static void propose(struct service *service, uint64_t ticket, uint32_t topic_id,
-                    const struct link_arrival *arrival, struct slice commands)
+                    struct slice commands)
 {
     struct proposer *proposer = service->parts.proposer;
     struct command proposed;
-    for (uint32_t i = 0; i < arrival->count; i++)
-        service->published_bytes += arrival->lines[i].message.payload.length;
     leadership_release_due(service->parts.leadership, topic_id, clock_wall_ms());
     proposer_add(proposer, commands, on_taken, service, ticket);
     if (catalog_links(service->parts.catalog)->count >= MANY_LINKS)
@@ -97,7 +95,7 @@ static void judge(struct service *service, uint64_t ticket, uint32_t topic_id,
         detail = came_first;
     }
     if (rc == 0)
-        propose(service, ticket, topic_id, arrival, encoder_slice(&commands));
+        propose(service, ticket, topic_id, encoder_slice(&commands));
     else if (rc == ERR_STALE)
         answer_unstored(service, ticket, true);
     else

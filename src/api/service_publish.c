@@ -75,7 +75,6 @@ static void propose(struct service *service, uint32_t topic_id,
         struct message message = message_of(publish, i);
         message.topic_id = topic_id;
         message_encode(out, &message);
-        service->published_bytes += message.payload.length;
     }
     command_end(out, begun);
     /* A notice may be the one that tells of the limit. */
@@ -99,8 +98,10 @@ static struct backend_outcome outcome_of(struct service *service, int code,
     outcome.code = outcome.replayed ? 0 : result->code;
     outcome.id = result->id;
     outcome.received_ms = outcome.replayed ? result->first_ms : result->time_ms;
-    if (result->code == 0)
+    if (result->code == 0) {
         service->published += result->count;
+        service->published_bytes += result->payload_bytes;
+    }
     service->refused += result->code == ERR_NO_SPACE || result->code == ERR_BUSY;
     if (result->code == ERR_NOT_FOUND)
         outcome.field = "topic";

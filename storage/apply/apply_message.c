@@ -17,6 +17,7 @@ static void gather(struct gathered *gathered, const struct message *message, str
         (struct gathered_note){.topic_id = message->topic_id,
                                .key = key_hash(message->key),
                                .schedule_ms = message->schedule_ms,
+                               .payload_bytes = (uint32_t)message->payload.length,
                                .has_attributes = message->attributes.length > 0};
     gathered->pieces[gathered->count++] =
         (struct body_piece){.record = record, .received_ms = received_ms};
@@ -138,8 +139,10 @@ static int take(struct store *store, const struct command *command, struct comma
         return 0;
     }
     result->count = count;
-    for (size_t i = before; i < gathered->count; i++)
+    for (size_t i = before; i < gathered->count; i++) {
         allot(store, &gathered->notes[i], &gathered->pieces[i]);
+        result->payload_bytes += gathered->notes[i].payload_bytes;
+    }
     if (count > 0) {
         result->id = gathered->notes[before].id;
         result->position = gathered->notes[before].position;

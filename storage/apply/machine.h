@@ -73,6 +73,7 @@ struct gathered_note {
     uint64_t key;      /* key_hash() */
     uint64_t schedule_ms;
     uint32_t topic_id;
+    uint32_t payload_bytes;
     bool has_attributes;
 };
 struct gathered {

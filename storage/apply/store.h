@@ -68,6 +68,7 @@ struct command_result {
     bool filled; /* MESSAGES: they have made their topic nearly full, or room was made for them. */
     /* MESSAGES: their size, if they were refused because making room is too much for one entry. */
     uint32_t room_bytes;
+    uint32_t payload_bytes; /* MESSAGES: the size of the payloads that were stored. */
     /* TAKEOVER: by ascending id, in the arena of the results. */
     uint32_t ambiguous_count;
     const struct made_ambiguous *ambiguous;

@@ -1,8 +1,10 @@
 """What /metrics tells of publishers, and that it is Prometheus's format."""
 
+import json
 import re
 from datetime import datetime, timedelta, timezone
 
+from link_line import link
 from node import free_port, wait_until
 from receiver import fail, ok
 
@@ -128,3 +130,33 @@ def test_beyond_the_bound_only_publishers_in_trouble_are_told(node, new_receiver
     assert series["postoffice_open_circuits"] == 1 and series["postoffice_ambiguous_messages"] == 2
     assert series["postoffice_oldest_undelivered_age_seconds"] > 0
     assert series["postoffice_publishers_untold"] == 3
+
+
+def test_published_bytes_are_those_of_the_stored_messages(node):
+    """Refused and repeated requests do not count, on any route."""
+    node.topic(max_backlog_bytes=20_000, when_full="refuse")
+    statuses = set()
+    for size in (10, 1_000, 30_000):
+        message = {"topic": "orders", "payload": ["x" * size, size], "key": "k"}
+        for number, (path, kind, body) in enumerate([
+            ("/api/messages", "json", message),
+            ("/api/bulk_messages", "json", message),
+            ("/api/schedule_messages", "json", {**message, "schedule_at": "2099-01-31T09:00Z"}),
+            ("/api/messages/batch", "x-ndjson", f"{json.dumps(message)}\n" * 2),
+        ]):
+            headers = {"content-type": f"application/{kind}", "idempotency-key": f"{size}-{number}"}
+            statuses |= {node.post(path, body, headers).status for _ in range(2)}
+    assert statuses == {200, 201, 507}
+    sizes = [each["size"] for each in node.get("/api/messages").json()["data"]]
+    series = scrape(node)
+    assert series["postoffice_messages_published_total"] == len(sizes) == 12
+    assert series["postoffice_payload_published_bytes_total"] == sum(sizes)
+
+
+def test_published_bytes_include_those_that_a_link_brings(node, new_node):
+    site = new_node()
+    for each in (node, site):
+        each.topic()
+    site.publish_many([1, 22, 333])
+    site.wait_backlog(link(site, node.url, "orders"))
+    assert scrape(node)["postoffice_payload_published_bytes_total"] == 6
