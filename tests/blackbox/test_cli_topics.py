@@ -400,8 +400,8 @@ def test_a_change_is_told_briefly(node):
         (
             ["topic", "create", "orders", "--origin-host=x"],
             "topic orders is created\n  with origin_host = x\n"
-            "  `postoffice publisher create --topic orders --target URL' delivers the topic's "
-            "messages to a URL",
+            "  To subscribe a URL to the topic, run "
+            "`postoffice publisher create --topic orders --target URL'",
         ),
         (
             ["topic", "change", "orders", "--indexed-field=/a", "--retention-seconds=60"],
@@ -412,7 +412,7 @@ def test_a_change_is_told_briefly(node):
              "--max-attempts=100", "--bearer-token=hidden", f"--secret=whsec_{'A' * 32}"],
             f"publisher 1 is created to deliver messages from the topic orders to {target}\n"
             "  with ordering = key, secret = ***, bearer_token = ***\n"
-            "  `postoffice publisher test 1' sends a test request to the target",
+            "  To send a test request to the target, run `postoffice publisher test 1'",
         ),
         (
             ["publisher", "change", "1", "--max-in-flight=3", "--filter="],

@@ -119,7 +119,7 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
 
     wait_until(lambda: groups() == wanted, "the three are grouped")
     lines = on_terminal(node, "status").splitlines()
-    assert lines[0] == "production: 1 of 1 node is up and accepts messages."
+    assert lines[0] == "Cluster production: 1 of 1 node is up and accepts messages."
     for line, (host, cause, count) in zip(lines[2:], wanted):
         shown = cause.replace("answers", "returns")
         assert re.match(rf"  {host} +{shown} +{count} publishers, {count} ", line), lines

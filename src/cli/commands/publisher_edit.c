@@ -50,7 +50,7 @@ static void show_created(const struct invocation *invocation, const json_t *data
     tell_options(data);
     outcome_hint(flag_given(invocation, "paused")
                      ? "`postoffice publisher resume %lld' starts its deliveries"
-                     : "`postoffice publisher test %lld' sends a test request to the target",
+                     : "To send a test request to the target, run `postoffice publisher test %lld'",
                  json_count_of(data, "id"));
     (void)output_flush();
     warn_of_older(data);
@@ -118,14 +118,13 @@ static bool confirm_name(const struct invocation *invocation, const json_t *body
     json_t *holder = holder_of_name(invocation, body);
     char *own = definition_key_publisher(body), *other = definition_key_publisher(holder);
     /* The same target makes no second publisher. */
-    bool agreed =
-        holder == NULL || strcmp(own, other) == 0 ||
-        outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
-                        "%s to %s. `postoffice publisher change' "
-                        "can give the existing publisher a new target. Since the name is taken, "
-                        "create the new publisher without a name?",
-                        name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
-                        json_text_of(holder, "target"));
+    bool agreed = holder == NULL || strcmp(own, other) == 0 ||
+                  outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
+                                  "%s to %s. To give the existing publisher a new target, run "
+                                  "`postoffice publisher change' instead. Do you want to create "
+                                  "another publisher anyway, with only an id and no name?",
+                                  name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
+                                  json_text_of(holder, "target"));
     free(own);
     free(other);
     json_decref(holder);

@@ -75,9 +75,8 @@ static void warn_of_filter(const json_t *data)
 static void warn_of_discarded(const json_t *data)
 {
     if (json_count_of(json_object_get(data, "states"), "discarded") > 0)
-        fputs("warning: this replay sends messages that were discarded earlier. Discarded messages "
-              "can go back into the normal queue at once, so cancelling the replay may not stop "
-              "them.\n",
+        fputs("warning: this replay sends messages that were discarded earlier. If you cancel the "
+              "replay later, that may not stop the discarded messages from being sent.\n",
               stderr);
 }
 

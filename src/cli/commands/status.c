@@ -150,7 +150,7 @@ static struct writable ask_writable(struct client *client)
     return writable;
 }
 
-/* Prints "production: 3 of 3 nodes are up and accept messages." */
+/* Prints "Cluster production: 3 of 3 nodes are up and accept messages." */
 static void print_headline(struct client *client, const json_t *members,
                            const struct writable *writable)
 {
@@ -164,6 +164,7 @@ static void print_headline(struct client *client, const json_t *members,
     for (size_t i = 0; i < all; i++)
         up += strcmp(json_text_of(json_array_get(members, i), "state"), "unreachable") != 0;
     if (json_is_string(name)) {
+        encoder_print(&line, "Cluster ");
         value_format(&line, VALUE_TEXT, name);
         encoder_print(&line, ": ");
     }

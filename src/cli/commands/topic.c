@@ -143,8 +143,8 @@ static void show_created(const struct invocation *invocation, const json_t *data
     if (options.length > 0)
         outcome_hint("with %s", encoder_text(&options));
     encoder_close(&options);
-    outcome_hint("`postoffice publisher create --topic %s --target URL%s' delivers the topic's "
-                 "messages to a URL",
+    outcome_hint("To subscribe a URL to the topic, run `postoffice publisher create --topic %s "
+                 "--target URL%s'",
                  argument_at(invocation, 0),
                  json_is_string(json_object_get(data, "inbox")) ? " --body-format original" : "");
     tell_inbox(invocation, data);
@@ -368,9 +368,9 @@ static long long count_losses(const struct invocation *invocation, struct encode
             publishers == 1 ? "publisher" : "publishers");
     if (plan_count_losses(counts, &undelivered) != 0)
         encoder_print(out,
-                      terminal_is_output()
-                          ? ". Together, the topic's publishers have unfinished deliveries (%s)"
-                          : "; not delivered: %s",
+                      terminal_is_output() ? ". Undelivered messages would be lost (%s, counting "
+                                             "each message once per publisher)"
+                                           : "; not delivered: %s",
                       encoder_text(&undelivered));
     json_decref(counts);
     encoder_close(&undelivered);

@@ -271,7 +271,7 @@ export function MessagePage(props: { id: string }) {
                 <>
                     <h1 tabIndex={-1}>There is no message {props.id}</h1>
                     <p>
-                        The message may have been erased, or deleted when its retention ended.{' '}
+                        Someone may have erased the message, or it was deleted automatically when its retention ended.{' '}
                         <a href={`messages${queryText({ q: props.id })}`}>
                             Look for {props.id} in payloads
                         </a>

@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'Enter the URL that receives the messages. If a worker fetches the messages itself, enter pull://TOKEN_NAME/LABEL instead. TOKEN_NAME is the name of the worker’s API token, and you can choose any LABEL.',
+        hint: 'Enter the URL that receives the messages. A worker without a URL can fetch its messages instead. For example, the target pull://billing/orders lets the worker whose API token is named “billing” fetch them under the path /orders.',
         kind: 'text',
         required: true,
         first: true,
@@ -85,7 +85,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'max_attempts',
         label: 'Maximum attempts',
-        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. An outage does not use up the attempts: they are not counted while the receiver is unreachable, or is considered down after repeated failures.',
+        hint: 'After this many failed attempts, a message becomes a dead letter and is no longer retried. During an outage of the receiver, messages keep waiting and do not use up their attempts.',
         kind: 'number',
         usual: '100',
     },
@@ -182,7 +182,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Requests to a customer are signed only with the publisher’s own secret.',
+        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Postoffice normally re-signs a delayed webhook from a service such as Stripe with your secret, but it does not do that for a customer.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'Leave this field empty unless your application keeps messages in its own database when it fails to publish them. If it does, enter the URL from which Postoffice can fetch those messages, as the manual’s page “Origin polling” describes.',
+        hint: 'This field is usually left empty. If your application saves the messages that it could not publish, enter the URL where Postoffice can fetch them. See “Origin polling” in the manual.',
         kind: 'text',
         usual: 'none',
         first: true,

@@ -149,7 +149,7 @@ export function Publishers() {
                             />
                             <p class="soft">
                                 {filtered ? 'The search found' : 'The list has'} {term(counted(page.totals.publishers + rowsOf(page).length - page.data.length, 'publisher'))}
-                                {asked.sort === 'id' ? ', sorted by id' : '. The one whose message has waited longest comes first'}.{' '}
+                                {asked.sort === 'id' ? ', sorted by id' : '. Those with the oldest waiting messages are listed first'}.{' '}
                                 {asked.cursor === null ? null : (
                                     <>
                                         <button type="button" class="link" onClick={() => change({})}>

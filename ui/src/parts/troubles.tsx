@@ -94,7 +94,7 @@ function Host({ trouble, ask }: { trouble: HostTrouble; ask: (asked: Asked) => v
                 <b>
                     <bdi>{host}</bdi>
                 </b>
-                {isOne ? ` (${name == null ? `topic ${trouble.topic}` : `${term('publisher')} ${name}`})` : ''}
+                {isOne ? ` (${name == null ? `topic ${trouble.topic}` : `${term('publisher')} “${name}”`})` : ''}
             </a>
             : {term(isOne ? trouble.text : causeSentence(trouble.cause, 'this host').replace(/^t/, 'T'))}
             {isOne && trouble.kind === 'dead_letters' ? '' : ` ${term(extent(trouble))}.`}

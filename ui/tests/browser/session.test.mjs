@@ -153,7 +153,7 @@ test('who may only publish does', async (t) => {
 test('a token of some topics sees these alone', async (t) => {
     const { made } = await world()
     const page = await visit(t, 'publishers', { as: 'customers', expected: [/status of 40[34]/] })
-    await says(page, 'The list has 1 publisher. The one whose message has waited longest comes first.')
+    await says(page, 'The list has 1 publisher. Those with the oldest waiting messages are listed first.')
     await press(page, 'Topics', 'link')
     await page.getByRole('link', { name: 'customers', exact: true }).waitFor()
     assert.equal(await page.getByRole('table', { name: 'Topics' }).locator('tbody tr').count(), 1)
