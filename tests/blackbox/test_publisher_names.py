@@ -221,3 +221,12 @@ def test_a_replay_that_a_cancel_cannot_stop_says_so_before_it_asks(node):
 def test_status_reports_a_refusal_as_that_of_the_node_that_it_asked(new_node):
     node = new_node("--min-free-bytes=60TiB")
     assert "is up. This node accepts no messages now: " in on_terminal(node, "status", columns=400)
+
+
+def test_a_terminal_shows_a_new_name_before_the_follower_has_stored_it(cluster):
+    node = cluster.followers()[0]
+    node.topic()
+    for n in range(1, 6):
+        words = ("publisher", "create", "--topic=orders", f"--target=https://crm.example/{n}")
+        assert f"{n} (a{n})" in on_terminal(node, *words, f"--name=a{n}")
+        assert f"{n} (b{n})" in on_terminal(node, "publisher", "change", f"{n}", f"--name=b{n}")

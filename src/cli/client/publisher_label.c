@@ -32,26 +32,37 @@ static const json_t *fetch(const struct invocation *invocation, long long id)
     return json_object_get(answer.json, "data");
 }
 
+static json_t *known; /* By id. */
+
 /* Returns {"label", "name", "argument"}. A customer's name is no argument for a command, where it may
  * mean another publisher. */
-static const json_t *look_up(const struct invocation *invocation, long long id)
+static const json_t *remember(long long id, const json_t *publisher)
 {
-    static json_t *known;
     char digits[24];
     snprintf(digits, sizeof digits, "%lld", id);
     if (known == NULL)
         known = json_object();
-    if (json_object_get(known, digits) == NULL) {
-        const json_t *publisher = fetch(invocation, id);
-        const char *name = json_text_of(publisher, "name");
-        bool is_named = publisher_name_is_valid(slice_text(name));
-        json_t *label = is_named ? json_sprintf("%s (%s)", digits, name) : json_string(digits);
-        const char *argument = is_named && !definition_is_named_in_topic(publisher) ? name : digits;
-        json_object_set_new(known, digits,
-                            json_pack("{s:o, s:s?, s:s}", "label", label, "name",
-                                      is_named ? name : NULL, "argument", argument));
-    }
+    const char *name = json_text_of(publisher, "name");
+    bool is_named = terminal_is_output() && publisher_name_is_valid(slice_text(name));
+    json_t *label = is_named ? json_sprintf("%s (%s)", digits, name) : json_string(digits);
+    const char *argument = is_named && !definition_is_named_in_topic(publisher) ? name : digits;
+    json_object_set_new(known, digits,
+                        json_pack("{s:o, s:s?, s:s}", "label", label, "name",
+                                  is_named ? name : NULL, "argument", argument));
     return json_object_get(known, digits);
+}
+
+static const json_t *look_up(const struct invocation *invocation, long long id)
+{
+    char digits[24];
+    snprintf(digits, sizeof digits, "%lld", id);
+    const json_t *found = json_object_get(known, digits);
+    return found != NULL ? found : remember(id, fetch(invocation, id));
+}
+
+const char *publisher_label_of(const json_t *publisher)
+{
+    return json_text_of(remember(json_count_of(publisher, "id"), publisher), "label");
 }
 
 const char *publisher_label(const struct invocation *invocation, long long id)

@@ -7,8 +7,10 @@
 
 #include "src/cli/args/invocation.h"
 
-/* Returns "25 (crm-orders)", or "25". The text is safe to print, and is never freed. */
+/* Returns "25 (crm-orders)", or "25". The text is safe to print, and the caller does not free it. */
 const char *publisher_label(const struct invocation *invocation, long long id);
+/* The same from a response, whose name a follower may not have stored yet. Frees the old label. */
+const char *publisher_label_of(const json_t *publisher);
 
 /* These change JSON in place, just before it is printed. */
 

@@ -44,9 +44,8 @@ static void tell_options(const json_t *data)
 static void show_created(const struct invocation *invocation, const json_t *data)
 {
     outcome_print(data, "publisher %s is created%s to deliver messages from the topic %s to %s",
-                  publisher_label(invocation, json_count_of(data, "id")),
-                  flag_given(invocation, "paused") ? ", paused," : "", json_text_of(data, "topic"),
-                  json_text_of(data, "target"));
+                  publisher_label_of(data), flag_given(invocation, "paused") ? ", paused," : "",
+                  json_text_of(data, "topic"), json_text_of(data, "target"));
     tell_options(data);
     outcome_hint(flag_given(invocation, "paused")
                      ? "`postoffice publisher resume %lld' starts its deliveries"
@@ -210,7 +209,7 @@ static void show_changed(const struct invocation *invocation, const json_t *data
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
-    outcome_print(data, "publisher %s now has %s", publisher_argument_label(invocation),
+    outcome_print(data, "publisher %s now has %s", publisher_label_of(data),
                   encoder_text(&changes));
     encoder_close(&changes);
 }
