@@ -53,7 +53,7 @@ static void on_deposed(void *context)
 static void on_requested(void *context, const struct cluster_call *asked)
 {
     struct trio_member *member = context;
-    static const char prefix[4] = "re: ";
+    static const char prefix[] = {'r', 'e', ':', ' '};
     member->requests++;
     member->caller = asked->caller;
     if (member->keeps_requests)
