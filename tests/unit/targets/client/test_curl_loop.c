@@ -39,12 +39,22 @@ struct crowd {
 
 static struct crowd crowd;
 
+/* Newer versions of libcurl also watch a descriptor that only wakes them up. */
+static bool is_connection(const uv_poll_t *poll)
+{
+    int descriptor = -1;
+    int domain = AF_UNSPEC;
+    uv_fileno((const uv_handle_t *)poll, &descriptor);
+    getsockopt(descriptor, SOL_SOCKET, SO_DOMAIN, &domain, &(socklen_t){sizeof domain});
+    return domain == AF_INET;
+}
+
 /* Replaces libuv's function, to simulate a kernel that refuses to watch a socket. */
 int uv_poll_start(uv_poll_t *poll, int events, uv_poll_cb callback)
 {
     int (*real)(uv_poll_t *, int, uv_poll_cb);
     *(void **)&real = dlsym(RTLD_NEXT, "uv_poll_start");
-    if (crowd.refusals > 0 && (events & UV_READABLE) != 0) {
+    if (crowd.refusals > 0 && (events & UV_READABLE) != 0 && is_connection(poll)) {
         crowd.refusals--;
         return UV_ENOMEM;
     }
