@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum { REFUSALS_KEPT = 128 };
+enum { REFUSALS_KEPT = 128, UNCLEAR_REFUSALS = 5 };
 
 struct refusal {
     uint64_t message_id;
@@ -14,6 +14,7 @@ struct refusal {
 struct choice {
     uint64_t until_ms; /* Tells the changes of the secret apart. */
     bool wants_new;    /* For a message that was not refused. */
+    uint64_t in_a_row; /* Messages that were first refused since the last success. */
     uint64_t refused;  /* Messages so far, of which the last are in the ring. */
     struct refusal refusals[REFUSALS_KEPT];
 };
@@ -48,13 +49,15 @@ static bool is_refusal(uint16_t status)
     return status != 0 && status != 429 && (status < 502 || status > 504);
 }
 
-/* A message that always fails must not keep turning the others to the wrong secret. */
+/* Bad messages must not turn the others to the wrong secret. */
 static void note_refusal(struct choice *choice, const struct target_result *result)
 {
     struct refusal *refusal = find_refusal(choice, result->message_id);
+    bool is_clear = result->attempt->status == 401 || result->attempt->status == 403;
     if (refusal == NULL) {
         refusal = &choice->refusals[choice->refused++ % REFUSALS_KEPT];
-        choice->wants_new = result->secret == INBOX_SECRET_OLD;
+        if (++choice->in_a_row >= UNCLEAR_REFUSALS || is_clear)
+            choice->wants_new = result->secret == INBOX_SECRET_OLD;
     }
     *refusal = (struct refusal){result->message_id, result->secret};
 }
@@ -64,10 +67,12 @@ void secret_choice_learn(struct secret_choices *choices, const struct target_res
     struct choice *choice = table_get(&choices->publishers, result->publisher_id);
     if (choice == NULL || result->secret == INBOX_SECRET_ANY || result->end != TARGET_ATTEMPTED)
         return;
-    if (result->attempt->class == ATTEMPT_OK)
+    if (result->attempt->class == ATTEMPT_OK) {
         choice->wants_new = result->secret == INBOX_SECRET_NEW;
-    else if (is_refusal(result->attempt->status))
+        choice->in_a_row = 0;
+    } else if (is_refusal(result->attempt->status)) {
         note_refusal(choice, result);
+    }
 }
 
 void secret_choice_forget(struct secret_choices *choices, uint32_t publisher_id)

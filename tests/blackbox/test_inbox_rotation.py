@@ -91,3 +91,22 @@ def test_an_open_circuit_tries_the_new_secret(shared, name, new_receiver, orderi
     wait_until(lambda: shared.publisher_state(made["id"])["state"] == "circuit_open", "it is open")
     receiver.up()
     wait_delivered(shared, made)
+
+
+@pytest.mark.parametrize("status", [400, 422, 500])
+def test_a_bad_webhook_does_not_change_the_secret_of_others(shared, name, new_receiver, status):
+    store_and_change(shared, name, "github", OTHER)
+    check = checking("github", SECRET)
+    receiver = new_receiver(lambda each: Reply(status) if each.message_id % 2 else check(each))
+    made = shared.publisher(receiver.url, name, ordering="strict", max_attempts=1, **QUICK)
+    shared.wait_backlog(made["id"])
+    assert shared.publisher_state(made["id"])["delivered"] == COUNT // 2
+
+
+def test_a_run_of_other_rejections_tries_the_new_secret(shared, name, new_receiver):
+    store_and_change(shared, name, "github", OTHER)
+    check = checking("github", OTHER)
+    receiver = new_receiver(lambda each: Reply(200 if check(each).status == 200 else 400))
+    made = shared.publisher(receiver.url, name, ordering="strict", max_attempts=1, **QUICK)
+    shared.wait_backlog(made["id"])
+    assert shared.publisher_state(made["id"])["delivered"] >= COUNT - 5
