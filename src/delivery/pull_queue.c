@@ -478,6 +478,8 @@ static void note_result(struct pulled_publisher *publisher, struct pull_request 
     }
     bool alternates = pull_suspects_add(&publisher->suspects, request->worker,
                                         now_ms - request->fetched_ms, now_ms);
+    if (status != 0)
+        pull_suspects_retest_soon(&publisher->suspects, request->worker, now_ms);
     request->goes_back =
         status == 0 && request->epoch != 0 && !alternates && has_healthy_worker(publisher, now_ms);
 }

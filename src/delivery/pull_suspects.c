@@ -3,19 +3,22 @@
 #include "base/memory.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
     SUSPECTS_MAX = 64, /* Four times as many as may have a poll waiting. */
     LEFT_MS = 750,     /* Time for the others to poll, while the suspect's poll is still fresh. */
     PAUSE_MS_MAX = 8000,
     HELD_FACTOR = 3, /* A failure that has cost more is remembered for longer. */
+    RETEST_FACTOR = 8,
 };
 
 struct pull_suspect {
     uint64_t worker;
     uint64_t since_ms;
     uint64_t until_ms;
-    uint64_t next_ms; /* It gets nothing before. */
+    uint64_t retest_ms; /* From then on it may have a first attempt that nobody has left. */
+    uint64_t next_ms;   /* It gets nothing before. */
     bool has_recovered;
 };
 
@@ -50,7 +53,16 @@ bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t
         *suspect = (struct pull_suspect){.worker = worker, .since_ms = now_ms};
     }
     suspect->until_ms = now_ms + PULL_SUSPECT_MS + HELD_FACTOR * held_ms;
+    suspect->retest_ms = suspect->until_ms;
     return alternates;
+}
+
+void pull_suspects_retest_soon(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms)
+{
+    struct pull_suspect *suspect = find(suspects, worker);
+    if (suspect != NULL)
+        suspect->retest_ms =
+            MIN(suspect->retest_ms, now_ms + RETEST_FACTOR * (now_ms - suspect->since_ms));
 }
 
 void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker)
@@ -88,7 +100,7 @@ bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, 
     const struct pull_suspect *suspect = find(suspects, worker);
     return suspect == NULL || suspect->has_recovered ||
            (suspect->next_ms <= now_ms &&
-            (added_ms + LEFT_MS <= now_ms || (suspect->until_ms <= now_ms && !is_retry)));
+            (added_ms + LEFT_MS <= now_ms || (suspect->retest_ms <= now_ms && !is_retry)));
 }
 
 void pull_suspects_close(struct pull_suspects *suspects)

@@ -27,10 +27,13 @@ void pull_suspects_close(struct pull_suspects *suspects);
  * also failed a short time ago, and has reached its service in between. */
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
                        uint64_t now_ms);
+/* Notes that the message may be to blame for that failure. The worker's next turn comes at once, and
+ * ever later while it goes on failing. */
+void pull_suspects_retest_soon(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
 /* Notes that its service has answered. */
 void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker);
 bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker);
-/* Returns when a suspect's next turn is due, which each failure puts off; 0: it is none. */
+/* Returns when a suspect's next turn is due at the latest, which each failure puts off; 0: it is none. */
 uint64_t pull_suspects_turn_ms(const struct pull_suspects *suspects, uint64_t worker);
 void pull_suspects_note_fetch(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
 /* Returns whether a worker may have a request that has waited since `added_ms`. */

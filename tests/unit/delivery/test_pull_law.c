@@ -68,6 +68,7 @@ struct run {
     } messages[MESSAGES + 1]; /* By position. */
     uint32_t delivered;
     uint32_t gateway_errors;
+    uint32_t hiccups; /* So many of the next requests get a gateway's error, at any worker. */
 };
 
 static struct run *run_of(void *world)
@@ -182,6 +183,10 @@ static void on_answer(void *world, struct pull_answer *answer)
 
 static void settle(struct run *run, uint64_t receipt, enum fault fault)
 {
+    if (run->hiccups > 0) {
+        run->hiccups--;
+        fault = BAD_GATEWAY;
+    }
     enum attempt_class class = fault == HEALTHY       ? ATTEMPT_OK
                                : fault == BAD_GATEWAY ? ATTEMPT_HTTP_5XX
                                                       : ATTEMPT_CONNECT;
@@ -466,6 +471,28 @@ static void test_a_worker_behind_a_bad_gateway_is_avoided(void **state)
     check_law(avoid_gateway, GATEWAYS_TRUSTED);
 }
 
+/* Returns when quick workers have delivered the last message of a backlog, whatever waits for a retry. */
+static uint64_t backlog_ms(uint32_t workers, uint32_t hiccups)
+{
+    struct run *run = run_new(workers);
+    run->worker_count = workers;
+    run->hiccups = hiccups;
+    run->reading_ms = 2 * TICK_MS;
+    for (uint32_t i = 0; i < workers; i++)
+        run->workers[i] = (struct worker){.fetcher = i + 1, .max = 1, .ticket = WORKERS_MAX + i};
+    deliver_all(run, MESSAGES);
+    uint64_t ms = run->messages[MESSAGES].delivered_ms - run->messages[MESSAGES].published_ms;
+    run_free(run);
+    return ms;
+}
+
+static void test_a_single_gateway_error_leaves_no_worker_idle(void **state)
+{
+    (void)state;
+    for (uint32_t workers = 2; workers <= WORKERS_MAX; workers++)
+        assert_true(backlog_ms(workers, workers - 1) <= backlog_ms(workers, 0) * 13 / 10);
+}
+
 static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void **state)
 {
     (void)state;
@@ -490,6 +517,7 @@ int main(void)
         cmocka_unit_test(test_the_law_breaks_without_suspects_and_with_the_whole_allowance),
         cmocka_unit_test(test_slow_workers_share_a_backlog),
         cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
+        cmocka_unit_test(test_a_single_gateway_error_leaves_no_worker_idle),
         cmocka_unit_test(test_large_answers_arrive_over_a_thin_line_without_a_time_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
