@@ -52,7 +52,7 @@ struct recent_worker {
     uint64_t worker;
     uint64_t until_ms;
     bool is_named;
-    uint32_t wanted;    /* What its last poll for requests has not got, ... */
+    uint32_t wanted;    /* What its last poll has asked for, if it got nothing, ... */
     uint64_t wanted_ms; /* ... which counts until then. */
 };
 
@@ -632,7 +632,8 @@ static void answer_poll(struct pull_queue *queue, struct pull_receiver *receiver
     remove_poll(queue, receiver, poll);
     queue->events.answer(queue->events.context, &answer);
     if (max > 0) {
-        recent->wanted = max - (room - answer.room);
+        /* One that has got something may not poll again until it is done. */
+        recent->wanted = answer.room == room ? max : 0;
         recent->wanted_ms = now_ms + SHARE_KEPT_MS;
     }
 }

@@ -493,6 +493,30 @@ static void test_a_single_gateway_error_leaves_no_worker_idle(void **state)
         assert_true(backlog_ms(workers, workers - 1) <= backlog_ms(workers, 0) * 13 / 10);
 }
 
+/* Such workers handle a batch at once, and poll again only with its results. */
+static void test_no_request_is_kept_for_a_worker_that_is_busy_with_a_batch(void **state)
+{
+    enum { BATCH = 8 };
+    (void)state;
+    for (uint32_t first = 1; first < BATCH; first++) {
+        struct run *run = run_new(first);
+        world_publisher_with(&run->world, TOPIC, &run->options);
+        for (uint32_t i = 0; i < 2; i++) {
+            struct worker *worker = &run->workers[i];
+            uint32_t count = i == 0 ? first : BATCH;
+            *worker = (struct worker){.fetcher = i + 1, .max = BATCH, .ticket = WORKERS_MAX + i};
+            world_publish(&run->world, TOPIC, count);
+            for (uint32_t ms = 0; worker->count == 0 && ms < SLACK_MS; ms += TICK_MS) {
+                work(run, worker, run->world.now_ms);
+                world_run_for(&run->world, TICK_MS);
+                pull_queue_run(run->queue, run->world.now_ms);
+            }
+            assert_int_equal(worker->count, count);
+        }
+        run_free(run);
+    }
+}
+
 static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void **state)
 {
     (void)state;
@@ -518,6 +542,7 @@ int main(void)
         cmocka_unit_test(test_slow_workers_share_a_backlog),
         cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
         cmocka_unit_test(test_a_single_gateway_error_leaves_no_worker_idle),
+        cmocka_unit_test(test_no_request_is_kept_for_a_worker_that_is_busy_with_a_batch),
         cmocka_unit_test(test_large_answers_arrive_over_a_thin_line_without_a_time_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
