@@ -3,6 +3,9 @@
 #include "base/bounds.h"
 #include "base/memory.h"
 
+/* Thousands of publishers may keep their next probes in memory at once. */
+enum { PROBES_BYTES = 64 * 1024 };
+
 /* ---- Feeds with a filter ---- */
 
 /* A feed after the filter: messages, and ranges of excluded ones, in order. */
@@ -158,7 +161,8 @@ int delivery_read_run(struct delivery_read *read, struct view *view, struct aren
     case READ_FEED:
         return read_feed(read, view, arena, error);
     case READ_DUE:
-        return query_due(view, id, read->due, read->count, BOUND_FEED_BYTES, arena, &read->items,
+        return query_due(view, id, read->due, read->count,
+                         read->probes ? PROBES_BYTES : BOUND_FEED_BYTES, arena, &read->items,
                          &read->item_count, &read->next_due_ms, error);
     case READ_OPEN:
         return query_open(view, id, 0, BOUND_OPEN_POSITIONS, arena, &read->items, &read->item_count,

@@ -38,6 +38,7 @@ struct delivery_read {
     uint64_t from;  /* FEED, PARKED: a position. Others: an id or key; the results are above it. */
     uint32_t count; /* Limit. */
     struct due_range due;  /* DUE */
+    bool probes;           /* DUE: the messages are sent one at a time. */
     uint64_t key;          /* PARKED; 0: the key with the first message. */
     bool keyed;            /* FEED: include unwanted messages with keys. */
     bool committed;        /* The store's last commit is new enough, ... */

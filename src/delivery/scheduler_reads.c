@@ -116,6 +116,7 @@ bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publishe
         read.index = publisher->changed_index;
         read.committed = read.index != 0;
         read.due = effects->due;
+        read.probes = pipeline_in_outage(pipeline) && !read.due.by_age;
         read.count = effects->due_count;
         start(scheduler, &read, READ_DUE);
     }

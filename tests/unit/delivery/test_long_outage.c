@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -53,6 +54,22 @@ static void test_a_pass_through_the_backlog_seldom_forces_a_commit(void **state)
     world_run_for(world, MINUTE_MS);
     assert_in_range(receiver.requests, 400, 410);
     assert_in_range(world->forced_commits, 0, 400 / 20);
+}
+
+/* All publishers of a host may begin such a pass together, and each has its own copies. */
+static void test_a_pass_keeps_few_large_messages_in_memory(void **state)
+{
+    static char large[40 * 1000];
+    struct world *world = *state;
+    world->payload = slice_of(memset(large, '1', sizeof large), sizeof large);
+    abandoned(world, 0);
+    world_publish(world, TOPIC, 80);
+    world_run_for(world, MINUTE_MS);
+    world->read_max = receiver.requests = 0;
+    receiver.rejection = 500;
+    world_run_for(world, MINUTE_MS);
+    assert_in_range(receiver.requests, 80, 90);
+    assert_in_range(world->read_max, 1, 2);
 }
 
 /* Whatever the status, the traffic, the leader, and the messages that a user has retried. */
@@ -150,6 +167,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WORLD_TEST(test_probes_force_no_commit, 1),
         WORLD_TEST(test_a_pass_through_the_backlog_seldom_forces_a_commit, 2),
+        WORLD_TEST(test_a_pass_keeps_few_large_messages_in_memory, 5),
         cmocka_unit_test(test_messages_expire_on_time_during_an_outage),
         WORLD_TEST(test_probes_go_on_after_the_clock_is_set_back, 3),
         cmocka_unit_test(test_on_a_full_store_a_failing_publisher_sends_two_requests_a_minute),

@@ -451,6 +451,8 @@ static void finish_read(struct world *world, struct call *call)
     view_end(view);
     if (rc != 0 && rc != ERR_BUSY && rc != ERR_NOT_FOUND)
         fail_msg("read %d: %s", call->read.kind, error.text);
+    if (call->read.item_count > world->read_max)
+        world->read_max = call->read.item_count;
     scheduler_read_done(world->scheduler, &call->read, rc, world->now_ms);
     arena_close(&arena);
 }

@@ -59,8 +59,9 @@ struct world {
     uint64_t committed_index;
     uint64_t committed_ms;
     uint32_t forced_commits;
-    bool fail;   /* Good receivers fail at random. */
-    bool steady; /* The port is always ready, and no read fails: nothing wakes the
+    uint32_t read_max; /* The most messages that one read has returned. */
+    bool fail;         /* Good receivers fail at random. */
+    bool steady;       /* The port is always ready, and no read fails: nothing wakes the
                      * scheduler but what it waits for. */
     enum receiver receivers[WORLD_PUBLISHERS];
     struct timed_receiver *timed[WORLD_PUBLISHERS]; /* Instead of that, if it is set. */
