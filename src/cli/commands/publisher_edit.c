@@ -120,8 +120,8 @@ static bool confirm_name(const struct invocation *invocation, const json_t *body
     bool agreed = holder == NULL || strcmp(own, other) == 0 ||
                   outcome_confirm("The name %s belongs to publisher %lld, which delivers the topic "
                                   "%s to %s. To give the existing publisher a new target, run "
-                                  "`postoffice publisher change' instead. Do you want to create "
-                                  "another publisher anyway, with only an id and no name?",
+                                  "`postoffice publisher change' instead. If you continue, the new "
+                                  "publisher gets no name. Continue?",
                                   name, json_count_of(holder, "id"), json_text_of(holder, "topic"),
                                   json_text_of(holder, "target"));
     free(own);

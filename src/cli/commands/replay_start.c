@@ -152,7 +152,9 @@ static int confirm(const struct invocation *invocation, const json_t *sum, const
                                    : "there are no such messages to send again\n",
               stderr);
         if (terminal_is_output())
-            fputs("  A replay skips messages that are already waiting to be delivered.\n", stderr);
+            fputs("  If you expected a match, note that a replay skips messages that are still "
+                  "waiting to be delivered.\n",
+                  stderr);
         return flag_given(invocation, "json") ? STATUS_CONTINUE : STATUS_DONE;
     }
     add_count(&counted, sum);

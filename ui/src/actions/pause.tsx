@@ -5,6 +5,7 @@ import type { Publisher, Topic } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { now, zone } from '../state/clock.ts'
 import { refreshAll, useResource } from '../state/resource.ts'
+import { term } from '../state/session.ts'
 import { moment } from '../words/duration.ts'
 import { pauseRisks } from '../words/losses.ts'
 import { rate } from '../words/number.ts'
@@ -20,7 +21,7 @@ export function Pause(props: { publisher: Publisher; onClose: () => void }) {
     const until = moment(new Date(now.value.getTime() + proposedMs), now.value, zone.value, 'minutes')
     return (
         <ActionDialog
-            title={`Pause delivery ${route(publisher)}?`}
+            title={`Pause ${term('the publisher')} ${route(publisher)}?`}
             onClose={props.onClose}
             button="Pause"
             action={async () => {

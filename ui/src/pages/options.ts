@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'This field is usually left empty. If your application saves the messages that it could not publish, enter the URL where Postoffice can fetch them. See “Origin polling” in the manual.',
+        hint: 'This field is usually left empty. If your application saves the messages that it could not publish, enter the URL where Postoffice can fetch them. See “Origin polling” in the documentation.',
         kind: 'text',
         usual: 'none',
         first: true,
@@ -428,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Poll for unpublished messages',
-        hint: 'Every 30 seconds, Postoffice fetches the messages that your application could not publish, and adds them to the topic. This option needs a URL in the field “Origin host”.',
+        hint: 'Turn this on if your application saves the messages that it could not publish, and serves them at a URL. Enter that URL in the field “Origin host”. Postoffice then fetches the saved messages every 30 seconds, and publishes them.',
         kind: 'switch',
         first: true,
     },

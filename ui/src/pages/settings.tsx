@@ -128,7 +128,7 @@ export function Settings(props: { publisher: Publisher }) {
             )}
             {!deleting ? null : (
                 <Delete
-                    title={`Delete ${term('the publisher')} that delivers ${route(publisher)}?`}
+                    title={`Delete ${term('the publisher')} ${route(publisher)}?`}
                     loses={term(
                         lost === 0
                             ? 'The publisher has no waiting messages and no dead letters. Its delivery history is deleted, but the messages stay in the topic.'

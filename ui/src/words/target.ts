@@ -48,9 +48,10 @@ export function publisherName(publisher: Named): string {
     return `${publisher.name == null ? '' : `${publisher.name}: `}${publisher.topic} → ${place(publisher.target)}`
 }
 
-/** Writes "from the topic orders to crm.example/hooks (crm)". */
+/** Writes what follows "the publisher": "“crm”, which delivers from the topic “orders” to crm.example/hooks". */
 export function route(publisher: Named): string {
-    return `from the topic ${publisher.topic} to ${place(publisher.target)}${publisher.name == null ? '' : ` (${publisher.name})`}`
+    const which = publisher.name == null ? 'that' : `“${publisher.name}”, which`
+    return `${which} delivers from the topic “${publisher.topic}” to ${place(publisher.target)}`
 }
 
 /** Returns the address of a topic's page. `topics/new` alone is the form for a new one, and
