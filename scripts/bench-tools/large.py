@@ -12,6 +12,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import uuid
 from collections.abc import Iterator
@@ -32,6 +33,9 @@ RATE = 500
 SECONDS = 60
 CLIENTS = 20
 SCAN_SECONDS = 10
+STALL_SECONDS = 0.1
+CALM_SECONDS = 15
+PATIENCE_SECONDS = 180
 TEXT = "x" * 1000
 
 
@@ -89,8 +93,28 @@ def memory_group(name: str) -> Iterator[Path]:
     sys.exit("bench: cannot limit memory without the memory controller of cgroups")
 
 
+def wait_for_calm_disk(cluster: Cluster) -> None:
+    """Drops the nodes' files from the cache, and waits until the disk no longer stalls. That of a
+    virtual machine can do so while gigabytes of freed memory are returned to the host."""
+    for node in cluster.nodes:
+        for path in filter(Path.is_file, node.place.rglob("*")):
+            with path.open("rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    with tempfile.TemporaryFile(dir=cluster.leader.place) as probe:
+        began = stalled = time.monotonic()
+        while (now := time.monotonic()) < stalled + CALM_SECONDS:
+            if now > began + PATIENCE_SECONDS:
+                print("bench: the disk stalls even without a node", file=sys.stderr)
+                return
+            os.pwrite(probe.fileno(), b"x", 0)
+            os.fsync(probe.fileno())
+            time.sleep(0.01)
+            if time.monotonic() > now + STALL_SECONDS:
+                stalled = time.monotonic()
+
+
 def restart(cluster: Cluster, groups: list[Path]) -> float:
-    """Returns the seconds until it accepts messages. A node drops its cache when it starts."""
+    """Returns the seconds until it accepts messages."""
     for node in cluster.nodes:
         node.process.terminate()
     for node in cluster.nodes:
@@ -99,6 +123,7 @@ def restart(cluster: Cluster, groups: list[Path]) -> float:
         node.prefix = ()
     for node, group in zip(cluster.nodes, groups, strict=False):
         node.prefix = ("sh", "-c", 'echo $$ >"$0" && exec "$@"', group / "cgroup.procs")
+    wait_for_calm_disk(cluster)
     began = time.monotonic()
     for node in cluster.nodes:
         node.start_again()
