@@ -25,7 +25,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'target',
         label: 'Target',
-        hint: 'Enter the URL that receives the messages. A worker without a URL can fetch its messages instead. For example, the target pull://billing/orders lets the worker whose API token is named “billing” fetch them under the path /orders.',
+        hint: 'Enter the URL that receives the messages. If Postoffice cannot reach your receiver, the receiver can poll for its messages instead. In that case, enter a target such as pull://billing/hooks, where “billing” is the name of the receiver’s API token.',
         kind: 'text',
         required: true,
         first: true,
