@@ -6,6 +6,7 @@
  * publishers a message had. Work that one commit has no time for is left to the next. An entry
  * below its topic's first position is outdated without a lookup. */
 #include "storage/apply/apply.h"
+#include "storage/db/read_ahead.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/outcome.h"
 
@@ -13,6 +14,10 @@ enum {
     ENTRIES_EACH = 2,
     /* The limit of one commit: some milliseconds, during which nothing is applied. */
     SWEEP_ENTRIES_MAX = 4096,
+    /* Each lookup may wait for the disk, so that has a limit too. It rises with the work that is
+     * owed, or `done` could grow without end. */
+    SWEEP_WAITS = 16,
+    OWED_PER_WAIT = 16 * SWEEP_ENTRIES_MAX,
     SAMPLES = 8, /* So many entries decide whether a run is examined in full. */
 };
 
@@ -128,10 +133,11 @@ int settlements_sweep(struct store *store, struct error *error)
     uint64_t owed = ENTRIES_EACH * store->settlements.undone;
     uint64_t most = owed < SWEEP_ENTRIES_MAX ? owed : SWEEP_ENTRIES_MAX;
     struct sweep sweep = {.store = store, .budget = most};
+    uint64_t waits_end = read_ahead_waits() + SWEEP_WAITS + owed / OWED_PER_WAIT;
     bool from_begin = store->sweep_from.length == 0;
     bool all = false;
     int rc = 0;
-    while (rc == 0 && sweep.budget > 0 && !all) {
+    while (rc == 0 && sweep.budget > 0 && !all && read_ahead_waits() < waits_end) {
         rc = run_sweep(&sweep, error);
         if (rc == ERR_END) {
             all = from_begin;

@@ -53,12 +53,18 @@ static _Thread_local struct {
     uint64_t visits;
     uint64_t cold_until;
     long reads;
+    uint64_t waits;
     struct scan scans[DATABASE_COUNT + INDEX_DATABASE_END - INDEX_DATABASE_FIRST];
 } thread;
 
 bool read_ahead_is_cold(void)
 {
     return thread.visits < thread.cold_until;
+}
+
+uint64_t read_ahead_waits(void)
+{
+    return thread.waits;
 }
 
 static void count_visit(void)
@@ -69,6 +75,7 @@ static void count_visit(void)
     long reads = usage.ru_majflt + usage.ru_inblock / BLOCKS_PER_PAGE;
     uint64_t more = (uint64_t)(reads - thread.reads) * COLD_PER_READ;
     thread.reads = reads;
+    thread.waits = (uint64_t)usage.ru_majflt;
     thread.cold_until = MIN(MAX(thread.cold_until, thread.visits) + more, thread.visits + COLD_MAX);
 }
 

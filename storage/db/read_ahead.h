@@ -16,6 +16,8 @@ void read_ahead(const struct transaction *transaction, enum database database, s
 
 /* Returns whether this thread has lately read from the disk. */
 bool read_ahead_is_cold(void);
+/* Returns how often this thread has waited for a page that was not requested. It lags by a few. */
+uint64_t read_ahead_waits(void);
 /* Requests the leaf of a key, so that several lookups wait for the disk together. */
 void read_ahead_key(const struct transaction *transaction, enum database database,
                     struct slice key);
