@@ -18,6 +18,7 @@ struct feed {
     struct publisher publisher;
     struct filter *filter; /* The publisher's, if the replay sends. */
     struct progress progress;
+    uint64_t overtaken_ms;     /* The start of a later discard that went first; 0: none. */
     struct streams candidates; /* Positions. */
     struct log_walk walk;
     struct encoder readable;
@@ -102,6 +103,27 @@ static void see_former_state(struct feed *feed, uint64_t position, struct delive
     }
 }
 
+/* On a full store, discards overtake a replay that waits. It must not undo them afterwards. A dry
+ * run has no id. */
+static int find_overtaking(struct feed *feed, struct error *error)
+{
+    const struct replay *replay = feed->replay;
+    uint32_t after_id = replay_wants(replay, DELIVERY_DISCARDED) ? replay->id : 0;
+    int rc = 0;
+    while (after_id != 0 && feed->overtaken_ms == 0) {
+        struct replay *later;
+        uint32_t count = 0;
+        rc = query_replays(feed->view, false, after_id, 1, feed->arena, &later, &count, error);
+        if (rc != 0 || count == 0)
+            break;
+        after_id = later->id;
+        if (later->publisher_id == replay->publisher_id &&
+            later->request.action == REPLAY_DISCARD && later->matched > 0)
+            feed->overtaken_ms = later->started_ms;
+    }
+    return rc;
+}
+
 /* Adds the message if the replay selects it. */
 static int look(struct feed *feed, struct log_pair pair, struct error *error)
 {
@@ -125,7 +147,8 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (replay->unexamined != 0 && pair.position >= replay->unexamined &&
         delivery.state != DELIVERY_DISCARDED)
         return 0;
-    if (message.cancelled && delivery.state == DELIVERY_DISCARDED)
+    bool is_later = feed->overtaken_ms != 0 && delivery.since_ms >= feed->overtaken_ms;
+    if ((message.cancelled || is_later) && delivery.state == DELIVERY_DISCARDED)
         return 0;
     bool excluded =
         !message.lost && !filter_match(feed->filter, message.attributes, message.payload);
@@ -198,6 +221,8 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
         from = feed.progress.start; /* A dry run may begin earlier. */
     if (rc == 0)
         rc = log_walk_open(&view->transaction, feed.publisher.topic_id, from, &feed.walk, error);
+    if (rc == 0)
+        rc = find_overtaking(&feed, error);
     if (rc == 0)
         rc = add_candidates(&feed, from, error);
     if (rc == 0)

@@ -83,6 +83,28 @@ def test_only_a_replay_of_settled_messages_waits_for_space(new_node, receiver):
     wait_until(lambda: settled()["matched"] == 5, "the replay goes on")
 
 
+def test_a_replay_does_not_undo_a_discard_that_was_started_after_it(new_node, receiver):
+    node = new_node(SMALL)
+    receiver.behaviour = fail(422)
+    node.topic()
+    node.publisher(receiver.url, dead_statuses=[422])
+    node.publisher(receiver.url + "/keeps-the-messages", active=False)
+    ids = node.publish_many(range(20))
+    node.wait_backlog(1)
+    node.post("/api/publishers/1/pause")
+    earlier = replay(node, action="discard", to=ids[4])
+    wait_until(lambda: earlier()["matched"] == 5, "some are discarded before the replay")
+    fill(node)
+    waiting = replay(node)
+    later = replay(node, action="discard", **{"from": ids[10]})
+    wait_until(lambda: later()["matched"] == 10, "others are discarded after it")
+    node.delete("/api/topics/ballast?force=true")
+    wait_until(lambda: waiting()["matched"] is not None, "the replay goes on")
+    assert [delivery(node, each)["state"] for each in ids] == ["retrying"] * 10 + ["discarded"] * 10
+    again = replay(node)
+    wait_until(lambda: again()["matched"] == 10, "a new replay finds them")
+
+
 def test_the_limit_of_keys_drops_no_event(new_node, receiver):
     node = new_node("--max-idempotency-keys=1")
     node.topic()
