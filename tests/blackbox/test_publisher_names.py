@@ -215,7 +215,7 @@ def test_a_replay_that_a_cancel_cannot_stop_says_so_before_it_asks(node):
     good(run_at(node, "publisher", "discard", "crm"))
     for whose in ("crm", "--host=crm.example"):
         told = on_terminal(node, "replay", "start", whose, "--state=discarded", answer="n")
-        assert told.index("may not stop") < told.index("[y/N]")
+        assert told.index("even after you cancel") < told.index("[y/N]")
 
 
 def test_status_reports_a_refusal_as_that_of_the_node_that_it_asked(new_node):

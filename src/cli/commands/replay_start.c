@@ -75,9 +75,10 @@ static void warn_of_filter(const json_t *data)
 static void warn_of_discarded(const json_t *data)
 {
     if (json_count_of(json_object_get(data, "states"), "discarded") > 0)
-        fputs("warning: this replay sends messages that were discarded earlier. If you cancel the "
-              "replay later, that may not stop the discarded messages from being sent.\n",
-              stderr);
+        fputs(
+            "warning: this replay sends messages that were discarded earlier. Start it only if you "
+            "are sure, because those messages can be sent even after you cancel the replay.\n",
+            stderr);
 }
 
 static void show_started(const struct invocation *invocation, const json_t *data)

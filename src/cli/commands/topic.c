@@ -368,8 +368,8 @@ static long long count_losses(const struct invocation *invocation, struct encode
             publishers == 1 ? "publisher" : "publishers");
     if (plan_count_losses(counts, &undelivered) != 0)
         encoder_print(out,
-                      terminal_is_output() ? ". Each publisher has its own backlog, and all those "
-                                             "backlogs would be lost (%s in total)"
+                      terminal_is_output() ? ". A message has one delivery for each publisher. The "
+                                             "following deliveries would be lost: %s"
                                            : "; not delivered: %s",
                       encoder_text(&undelivered));
     json_decref(counts);

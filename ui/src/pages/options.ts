@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'This field is usually left empty. If your application saves the messages that it could not publish, enter the URL where Postoffice can fetch them. See “Origin polling” in the documentation.',
+        hint: 'This field is usually left empty. Your application can save the messages that it could not publish, and offer them at an HTTP endpoint of its own for Postoffice to fetch. If it has such an endpoint, enter the URL here. See “Origin polling” in the documentation.',
         kind: 'text',
         usual: 'none',
         first: true,

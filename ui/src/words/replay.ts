@@ -18,7 +18,8 @@ function end(value: string | number | null | undefined, now: Date, zone: Zone): 
 export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const request = replay.request
     const states = request.state ?? []
-    const which = states.length === 0 ? 'the publisher’s stored' : `the ${list(states.map((state) => words[state] ?? state))}`
+    const usual = replay.action === 'discard' ? 'undelivered' : 'delivered, failed and discarded'
+    const which = states.length === 0 ? usual : `the ${list(states.map((state) => words[state] ?? state))}`
     const from = end(request.from, now, zone)
     const to = end(request.to, now, zone)
     const verb = replay.action === 'discard' ? 'This job discards' : 'This replay resends'
