@@ -230,3 +230,12 @@ def test_a_terminal_shows_a_new_name_before_the_follower_has_stored_it(cluster):
         words = ("publisher", "create", "--topic=orders", f"--target=https://crm.example/{n}")
         assert f"{n} (a{n})" in on_terminal(node, *words, f"--name=a{n}")
         assert f"{n} (b{n})" in on_terminal(node, "publisher", "change", f"{n}", f"--name=b{n}")
+
+
+def test_a_terminal_looks_up_only_the_first_names_of_many_publishers(node):
+    for n in range(60):
+        create(node, n, f"p{n}")
+    node.publish(1)
+    for command in ("search", "explain 1", "history --all"):
+        shown = on_terminal(node, *command.split(), columns=2000)
+        assert len(set(re.findall(r"\bp\d+\b", shown))) == 50, shown

@@ -11,15 +11,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TIMEOUT_MS = 2000 };
+enum {
+    TIMEOUT_MS = 2000,
+    /* Each takes a round trip, and one message can have thousands of publishers. */
+    LOOKUPS_MAX = 50,
+};
 
 /* Reads the node's own store, because `status` must also work without a leader. */
 static const json_t *fetch(const struct invocation *invocation, long long id)
 {
     static struct client *client;
     static bool is_unreachable;
+    static unsigned lookups;
     char path[80];
-    if (!terminal_is_output() || is_unreachable)
+    if (!terminal_is_output() || is_unreachable || lookups++ >= LOOKUPS_MAX)
         return NULL;
     if (client == NULL) {
         client = client_new(invocation);

@@ -1,7 +1,7 @@
 /* publisher_label.h - shows the names of publishers where the API has only their ids.
  *
  * Only a terminal gets names, because scripts read the ids. Each name is looked up once; a publisher
- * that cannot be read keeps its bare id. Thread: main. */
+ * that cannot be read, or comes after many others, keeps its bare id. Thread: main. */
 #ifndef POSTOFFICE_CLI_PUBLISHER_LABEL_H
 #define POSTOFFICE_CLI_PUBLISHER_LABEL_H
 
