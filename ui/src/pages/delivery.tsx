@@ -19,6 +19,9 @@ import { counted } from '../words/number.ts'
 import { place } from '../words/target.ts'
 import { reworded } from '../words/wording.ts'
 
+/** Each name can take a request, and a new layout of the whole page. */
+const namedDeliveriesMax = 100
+
 /** States in which something is still to come. */
 export const open = new Set(['pending', 'retrying', 'scheduled'])
 const decided = new Set(['dead', 'ambiguous', 'discarded'])
@@ -147,7 +150,7 @@ export function OneDelivery(props: { message: Message; delivery: Delivery }) {
                 <h3>
                     <Mark shape={shape} tone={tone} />{' '}
                     <a href={`publishers/${delivery.publisher}`} title={delivery.target}>
-                        {namePrefix(delivery.publisher)}
+                        {props.message.deliveries.length <= namedDeliveriesMax ? namePrefix(delivery.publisher) : ''}
                         <bdi>{place(delivery.target)}</bdi>
                     </a>
                 </h3>

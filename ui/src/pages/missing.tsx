@@ -15,7 +15,7 @@ function useHistory(query: { publisher: string } | { topic: string; type: 'topic
 
 function Ended(props: { how: Happened | undefined; withTopic?: boolean }) {
     const { how } = props
-    if (how === undefined) return <p>What you are looking for either never existed, or was deleted more than {historyDays} days ago.</p>
+    if (how === undefined) return <p>No deletion was found in the history, which goes back at most {historyDays} days.</p>
     return (
         <p>
             It was deleted

@@ -40,7 +40,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'name',
         label: 'Name',
-        hint: 'You can give the publisher a unique name, such as crm-orders.',
+        hint: 'You can enter a unique name, such as crm-orders.',
         kind: 'text',
         first: true,
     },
@@ -182,7 +182,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'Use this option if the target belongs to one of your customers. The publisher then cannot send requests into your private network. Postoffice normally re-signs a delayed webhook from a service such as Stripe with your secret, but it does not do that for a customer.',
+        hint: 'Use this option if the target belongs to one of your customers. If the nodes run with --target-policy strict, the publisher then cannot send requests into your private network. Postoffice normally re-signs a delayed webhook from a service such as Stripe with your secret, but it does not do that for a customer.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -442,7 +442,7 @@ export const topicOptions: Option[] = [
     {
         name: 'max_backlog_bytes',
         label: 'Quota for stored messages, bytes',
-        hint: 'Delivered messages count towards the quota for as long as they are stored. A new message that would exceed the quota is refused with the status 507.',
+        hint: 'Delivered messages count towards the quota for as long as they are stored. The next option says which messages are removed to make space. A new message that still does not fit is refused with the status 507.',
         kind: 'number',
         unit: 'bytes',
         usual: 'the node’s default, usually none',

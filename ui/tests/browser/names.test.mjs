@@ -68,3 +68,17 @@ test('the form keeps of_customer when the target gets another host', async (t) =
     const saved = await cluster.api('GET', `/api/publishers/${id}`)
     assert.deepEqual([saved.target, saved.of_customer], ['https://new.example/', 'yes'])
 })
+
+test('a message with many deliveries does not fetch each of their publishers', async (t) => {
+    const { cluster, receiver } = await startCluster(1)
+    await cluster.api('POST', '/api/topics', { name: 'wide' })
+    const create = (_, n) => cluster.api('POST', '/api/publishers', { topic: 'wide', active: false, target: `${receiver.url}/${n}` })
+    await Promise.all(Array.from({ length: 120 }, create))
+    await cluster.api('POST', '/api/messages', { topic: 'wide', payload: 1 })
+    const page = await open(t, cluster.nodes[0].url, 'messages/1')
+    await says(page, 'of 120 publishers')
+    for (let polls = 0; polls < 2; polls++) await page.waitForResponse('**/api/publishers?sort=*')
+    const fetched = await page.evaluate(() => globalThis.performance.getEntriesByType('resource').map((one) => one.name))
+    // The summary names the publisher that the message waits for.
+    assert.ok(fetched.filter((url) => /api\/publishers\/\d/.test(url)).length <= 1)
+})
