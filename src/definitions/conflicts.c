@@ -103,8 +103,8 @@ static void check_holder(struct change *change, enum holding what, const struct 
                "or change its target");
     else if (json_object_get(pruned, key) != holder)
         refuse(change, what,
-               ": rename or delete that publisher. Or add --prune to replace it, which also "
-               "deletes everything that is not in the file");
+               ": rename or delete that publisher. You can also add --prune, which deletes that "
+               "publisher and all other topics and publishers that are not in the file");
     else
         change->takes_pruned_name = true;
     free(key);

@@ -41,7 +41,7 @@ export function Erase(props: { message: Message; onClose: () => void }) {
             onClose={props.onClose}
         >
             <p>
-                The message’s payload, key and attributes, and the responses to it, will never again be shown, sent or backed up. This
+                Erasing deletes the message’s payload, ordering key and attributes, and what its targets responded. The message is never sent again. This
                 can’t be undone.
             </p>
             {found === undefined ? null : (

@@ -182,7 +182,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'of_customer',
         label: 'Belongs to a customer',
-        hint: 'Use this option if the target belongs to one of your customers. If the nodes run with --target-policy strict, the publisher then cannot send requests into your private network. Postoffice normally re-signs a delayed webhook from a service such as Stripe with your secret, but it does not do that for a customer.',
+        hint: 'Use this option if the target belongs to one of your customers. If the nodes run with --target-policy strict, the publisher then cannot send requests into your private network. Before you forward webhooks from a service such as Stripe to a customer, read “Incoming webhooks” in the documentation, because their signatures are handled differently.',
         kind: 'choice',
         choices: [
             ['no', 'No'],
@@ -420,7 +420,7 @@ export const topicOptions: Option[] = [
     {
         name: 'origin_host',
         label: 'Origin host',
-        hint: 'This field is usually left empty. Your application can save the messages that it could not publish, and offer them at an HTTP endpoint of its own for Postoffice to fetch. If it has such an endpoint, enter the URL here. See “Origin polling” in the documentation.',
+        hint: 'This field is usually left empty. You need it only for the next option, “Poll for unpublished messages”. See “Origin polling” in the documentation.',
         kind: 'text',
         usual: 'none',
         first: true,
