@@ -89,6 +89,8 @@ static void open_message(struct pipeline *pipeline, struct draft *draft, struct 
                          uint32_t batch, uint64_t now_ms)
 {
     struct command_grant *grant = draft->grant;
+    if (pipeline->options.ordering != ORDERING_KEY)
+        message->key = 0; /* As in the store: such a grant has no keys. */
     draft->open[grant->open_count] = message->position;
     draft->open_keys[grant->open_count++] = message->key;
     if (draft->expires)

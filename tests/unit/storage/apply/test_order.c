@@ -31,6 +31,34 @@ static void test_strict_stops_behind_a_failure(void **state)
     story_end(&story);
 }
 
+/* A strict grant has no keys. With its message's key, the retry would end another one's wait once
+ * the ordering is by key. */
+static void test_a_retry_has_only_the_key_that_it_holds(void **state)
+{
+    const uint64_t first[] = {1};
+    const struct command_grant grant = {
+        .publisher_id = 1, .from = 1, .upto = 1, .examined = 1, .open_count = 1, .open = first};
+    struct story story;
+    (void)state;
+    story_begin(&story, ORDERING_STRICT, POISON_DEAD_LETTER);
+    story_publish(&story, same, 1);
+    command_grant_encode(&story.entry, 1000, &grant);
+    assert_int_equal(story_tell(&story).code, 0);
+    story_outcome(&story, 1500, 1, DELIVERY_RETRYING);
+    for (int in_order = 0; in_order < 2; in_order++) {
+        const struct due_range range = {.upto_ms = 9000, .in_order = in_order};
+        struct feed_item *items;
+        uint32_t found;
+        uint64_t next_ms;
+        assert_int_equal(query_due(story_look(&story), 1, range, 9, 999, story_arena(&story),
+                                   &items, &found, &next_ms, NULL),
+                         0);
+        assert_int_equal(found, 1);
+        assert_int_equal(items[0].key, 0);
+    }
+    story_end(&story);
+}
+
 static void test_a_dead_letter_lets_the_order_go_on(void **state)
 {
     struct story story;
@@ -288,6 +316,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_strict_stops_behind_a_failure),
+        cmocka_unit_test(test_a_retry_has_only_the_key_that_it_holds),
         cmocka_unit_test(test_a_dead_letter_lets_the_order_go_on),
         cmocka_unit_test(test_poison_may_block),
         cmocka_unit_test(test_a_key_waits_and_others_go_on),
