@@ -64,7 +64,7 @@ def test_a_replay_is_counted_at_once_and_a_cancel_leaves_all_as_it_was(node, rec
         receiver.behaviour = lambda _: Reply(400, after_seconds=seconds)
     assert replay(node)["matched"] == node.publisher_state(1)["backlog"] == COUNT
     wait_until(lambda: obstacle in ("paused", "down") or replayed(receiver), "it has tried")
-    assert "replay 2 is cancelled after sending 0 of" in on_terminal(node, "replay", "cancel", "2")
+    assert "cancelled; it had already sent 0 of" in on_terminal(node, "replay", "cancel", "2")
     if obstacle == "paused":
         node.kill()
         node.start().post("/api/publishers/1/resume")

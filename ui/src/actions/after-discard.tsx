@@ -7,7 +7,7 @@ export function AfterDiscard() {
         <b>The disk is full, so the messages are deleted at once, unless another {term('publisher')} needs them. This can’t be undone.</b>
     ) : (
         <>
-            Discarding only marks the messages, so you can still send them again until they are deleted. Discarded messages are deleted when the topic’s retention ends,
+            If you change your mind, you can send the messages again, because discarding does not delete them at once. Discarded messages are deleted when the topic’s retention ends,
             or earlier if the topic or the disk runs short of space.
         </>
     )

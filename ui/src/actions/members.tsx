@@ -154,8 +154,8 @@ export function Backup(props: { node: number; onClose: () => void }) {
             </p>
             <p>
                 <b>Keep the backup secret:</b> it contains the secrets of publishers and the credentials of
-                targets. After the download, <code>postoffice check FILE</code> says whether it is
-                complete, and <code>postoffice restore FILE</code> creates a new cluster from it.
+                targets. To verify the download, run <code>postoffice check FILE</code>. If you ever need
+                the backup, run <code>postoffice restore FILE</code> to create a new cluster from it.
             </p>
             <div class="actions">
                 <button type="button" onClick={props.onClose}>

@@ -76,7 +76,7 @@ function Excludes(props: { pairs: Pairs }) {
     if (props.pairs.length === 0) {
         return (
             <p class="soft">
-                No message has been published yet, or none is kept any more.{' '}
+                No message has been published yet, or all messages have been deleted since.{' '}
                 <a href="reference">How programs publish</a>
             </p>
         )

@@ -428,7 +428,7 @@ export const topicOptions: Option[] = [
     {
         name: 'recovery_enabled',
         label: 'Poll for unpublished messages',
-        hint: 'Turn this on if your application saves the messages that it could not publish, and serves them at a URL. Enter that URL in the field “Origin host”. Postoffice then fetches the saved messages every 30 seconds, and publishes them.',
+        hint: 'Every 30 seconds, Postoffice can ask your application for messages that it saved because publishing failed. Your application must provide a URL that lists those messages. Enter that URL in the field “Origin host”.',
         kind: 'switch',
         first: true,
     },
