@@ -99,8 +99,8 @@ static void check_holder(struct change *change, enum holding what, const struct 
     char *key = definition_key_publisher(holder);
     if (what == HOLDS_TARGET)
         refuse(change, what,
-               ", and two publishers of one topic cannot share a URL: first delete that publisher "
-               "or change its target");
+               ". Two publishers of one topic cannot share a target, so change the target of one "
+               "of them, or delete one");
     else if (json_object_get(pruned, key) != holder)
         refuse(change, what,
                ": rename or delete that publisher. You can also add --prune, which deletes that "

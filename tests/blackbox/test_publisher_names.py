@@ -141,7 +141,7 @@ def test_status_names_each_broken_service_and_one_command_helps_it(node, new_rec
     assert f"Send 10 dead messages again to {hosts[2]}, by 10 publishers?" in told
     running = "/api/replays?state=running"
     wait_until(lambda: all(one["matched"] for one in node.get(running).json()["data"]), "queued")
-    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("sending 0 of") == 10
+    assert on_terminal(node, "replay", "cancel", f"--host={hosts[2]}").count("sent 0 of") == 10
     good(run_at(node, "publisher", "resume", f"--host={hosts[2]}"))
     good(run_at(node, "replay", "start", f"--host={hosts[2]}", "--state=dead"))
     crm.wait_requests(20)
@@ -158,7 +158,7 @@ def test_a_terminal_gets_names_and_the_manuals_words_and_a_pipe_neither(node, ne
         "replay list", "replay show 1", "search",
     ):
         shown = on_terminal(node, *command.split(), columns=200)
-        assert re.search(r"1 \(crm\)|crm:dead", shown) and "given up" not in shown, shown
+        assert re.search(r"1(:dead)? \(crm\)", shown) and "given up" not in shown, shown
         assert "crm" not in good(run_at(node, *command.split()))
     for command in ("status", "explain 1"):
         assert '"no address"' in on_terminal(node, *command.split(), columns=400)
@@ -239,3 +239,10 @@ def test_a_terminal_looks_up_only_the_first_names_of_many_publishers(node):
     for command in ("search", "explain 1", "history --all"):
         shown = on_terminal(node, *command.split(), columns=2000)
         assert len(set(re.findall(r"\bp\d+\b", shown))) == 50, shown
+
+
+def test_a_long_name_does_not_hide_a_state_on_a_narrow_terminal(node, new_receiver):
+    node.publisher(new_receiver(fail(422)).url, name="crm-orders-" * 8, dead_statuses=[422])
+    node.publish(1)
+    wait_until(lambda: listed(node)["hosts"], "the message is dead")
+    assert ":dead" in on_terminal(node, "search", columns=80)

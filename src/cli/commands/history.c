@@ -7,7 +7,7 @@ static const struct grid_column columns[] = {
     {"WHAT", "type", VALUE_WORD, 0},
     {"", "action", VALUE_WORD, 0},
     {"TOPIC", "topic", VALUE_NAME, 1},
-    {"PUBLISHER", "publisher", VALUE_NAME, 2},
+    {"PUBLISHER", "publisher", VALUE_TEXT, 2},
     {"NODE", "node", VALUE_WORD, 5},
     {"WHO", "who", VALUE_NAME, 4},
     {"DETAIL", "detail", VALUE_TEXT, 3},

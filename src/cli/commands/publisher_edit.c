@@ -113,7 +113,7 @@ static bool confirm_name(const struct invocation *invocation, const json_t *body
         return outcome_confirm(
             "The name is invalid. A name can have up to 128 letters, digits, dots, hyphens and "
             "underscores. A name must begin with a letter or digit, and cannot be just a number. "
-            "Leave out the invalid name, and create the publisher anyway?");
+            "Create the publisher without a name?");
     json_t *holder = holder_of_name(invocation, body);
     char *own = definition_key_publisher(body), *other = definition_key_publisher(holder);
     /* The same target makes no second publisher. */

@@ -27,7 +27,7 @@ static void show_replay(const struct invocation *invocation, const json_t *data)
 static const struct grid_column columns[] = {
     {"ID", "id", VALUE_WORD, 0},
     {"STARTED (UTC)", "started_at", VALUE_TIME, 2},
-    {"PUBLISHER", "publisher", VALUE_NAME, 0},
+    {"PUBLISHER", "publisher", VALUE_TEXT, 0},
     {"TOPIC", "topic", VALUE_NAME, 1},
     {"ACTION", "action", VALUE_WORD, 0},
     {"STATE", "state", VALUE_STATE, 0},
@@ -161,8 +161,8 @@ static void show_stopped(const json_t *data)
     outcome_print(data, "replay %lld is now cancelled; it had already sent %lld of its messages",
                   id, done - count_put_back(data) - json_count_of(data, "discarded"));
     if (left > 0)
-        outcome_hint("The other %lld messages of the replay will not be sent again. Cancelling "
-                     "cannot stop requests that have already begun.",
+        outcome_hint("The remaining %lld will not be sent again. Cancelling cannot stop requests "
+                     "that have already begun.",
                      left);
     warn_of_backlog(data);
 }

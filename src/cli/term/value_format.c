@@ -105,10 +105,14 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
         if (!value_is_undelivered(delivery))
             continue;
         encoder_print(out, "%s", any ? " " : "");
-        value_format(out, VALUE_WORD,
-                     json_is_string(name) ? name : json_object_get(delivery, "publisher"));
+        value_format(out, VALUE_WORD, json_object_get(delivery, "publisher"));
         encoder_u8(out, ':');
         terminal_escape(out, slice_text(json_text_of(delivery, "state")));
+        if (json_is_string(name)) { /* Last, because a narrow column loses its end. */
+            encoder_print(out, " (");
+            value_format(out, VALUE_WORD, name);
+            encoder_u8(out, ')');
+        }
         any = true;
     }
     if (!any)

@@ -15,7 +15,7 @@ function useHistory(query: { publisher: string } | { topic: string; type: 'topic
 
 function Ended(props: { how: Happened | undefined; withTopic?: boolean }) {
     const { how } = props
-    if (how === undefined) return <p>No deletion was found in the history, which goes back at most {historyDays} days.</p>
+    if (how === undefined) return <p>What you are looking for may never have existed, may be hidden from your token, or may have been deleted more than {historyDays} days ago.</p>
     return (
         <p>
             It was deleted
