@@ -103,8 +103,8 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
     replay(node)
     said = on_terminal(node, "replay", "cancel", "2")
     node.wait_backlog(1, 30)
-    assert ("cancelled after sending 0 of" if queued else "done: 0 delivered") in said
-    assert ("5 messages of the replay will not be sent again. Cancelling" in said) == bool(queued)
+    assert ("had already sent 0 of" if queued else "done: 0 delivered") in said
+    assert ("remaining 5 will not be sent again. Cancelling" in said) == bool(queued)
     warning = "30 discarded messages went back into the backlog"
     assert warning in said and "postoffice publisher pause 1" in said
     assert warning in on_terminal(node, "replay", "watch", "2")
