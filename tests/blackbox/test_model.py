@@ -393,12 +393,20 @@ class Life(RuleBasedStateMachine):
     )
     def apply_definitions(self, pick, by_hand, deletes, named):
         """The file has each publisher that there ever was. Only its names and filters change."""
+        for entry in self.entries.values():
+            entry.pop("moved_from", None)
         for each in picked(self.topic.publishers, pick):
             changes = {"target": self.entries[each]["target"], "name": next(NAMES)}
             changes["target"] += "" if each.link else "moved"
             self.tell("PATCH", f"/api/publishers/{each.id}", {key: changes[key] for key in by_hand})
+            had = self.entries[each].get("name")
+            keeps_name = named and had == f"{self.name}-publisher-{each.id}"
+            is_moved = "target" in by_hand and not each.link
             if deletes:
                 self.delete_publisher(pick=pick)
+            elif is_moved and (had or "name" in by_hand) and not keeps_name:
+                # A former target does not match a publisher with another name.
+                self.entries[each]["moved_from"] = changes["target"]
         for each, entry in self.entries.items():
             name = f"{self.name}-publisher-{each.id}" if named else None
             entry.update(name=name, filter=filter_of(each), active=not each.paused)
