@@ -151,6 +151,15 @@ static bool is_unsettled(enum delivery_state state)
     return state != DELIVERY_DELIVERED && state != DELIVERY_DISCARDED && state != DELIVERY_FILTERED;
 }
 
+/* A repair may apply the filter before the message's turn. */
+static bool awaits_exclusion(const struct trial *trial, const struct message *message,
+                             const struct delivery *delivery)
+{
+    return delivery->state == DELIVERY_PENDING &&
+           !filter_match(trial->naive->publishers[delivery->publisher_id].filter,
+                         message->attributes, message->payload);
+}
+
 /* Lists message and publisher of each delivery that is not settled, ascending. */
 static void list_unsettled(struct trial *trial, struct encoder *list)
 {
@@ -163,7 +172,8 @@ static void list_unsettled(struct trial *trial, struct encoder *list)
             continue;
         expect_ok(rc, &error);
         for (uint32_t i = 0; i < message.delivery_count; i++)
-            if (is_unsettled(message.deliveries[i].state))
+            if (is_unsettled(message.deliveries[i].state) &&
+                !awaits_exclusion(trial, &message.message, &message.deliveries[i]))
                 encoder_u64(list, id << 32 | message.deliveries[i].publisher_id);
         arena_close(&trial->first.arena);
     }
