@@ -164,7 +164,7 @@ struct feed_item {
     bool discarded;
     bool excluded; /* From query_replay_feed(): the publisher's filter excludes it. */
     bool held;     /* From query_ahead(): its key is held (command.h). */
-    uint64_t key;  /* key_hash(). An ordered retry has the key that it holds, which may be none. */
+    uint64_t key;  /* key_hash(). From query_due(), if ordered: the key that it holds, or 0. */
     struct message message;
 };
 /* Returns messages of a topic in order of position, beginning at `from`. `bytes_max` limits

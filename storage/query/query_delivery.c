@@ -150,7 +150,7 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
             : item->doubt;
     item->decided_ms = is_sent_anew ? row->since_ms : 0;
     item->ordered = row->ordered;
-    if (row->ordered)
+    if (item->message.lost)
         item->key = row->key;
 }
 
@@ -193,6 +193,8 @@ static int retry_take(struct due *due, uint64_t position, const struct delivery_
     struct feed_item *item = &due->items.items[due->items.count - 1];
     item_fill(item, row);
     item->follows = follows;
+    if (row->ordered)
+        item->key = row->key;
     return 0;
 }
 
