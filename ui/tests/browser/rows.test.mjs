@@ -122,7 +122,7 @@ const subjects = {
         // What gets through in between keeps the circuit closed.
         add: (at, n) => post(at, 'bulk_messages', { topic: 't', payload: [n, 0] }),
         lists: [
-            { address: 'publishers/1', rows: section('errors'), none: /^Nothing\.$/ },
+            { address: 'publishers/1', rows: section('errors'), none: 'There were no errors.' },
             { address: 'dead', rows: 'tr.part', none: 'There are no dead letters.' },
         ],
         ready: async ({ cluster }, n) => (await cluster.api('GET', '/api/publishers/1')).dead === n,
