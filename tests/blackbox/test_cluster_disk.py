@@ -306,6 +306,20 @@ def test_node_whose_disk_fails_ends(cluster, receiver, writers, role, target):
 # ---- Away for too long ----
 
 
+def wait_rebuilt(cluster, node):
+    """Waits for as long as the snapshot advances: it has a low priority, so other tests slow it."""
+
+    def copied():
+        views = filter(None, map(cluster.told_by, cluster.others(node)))
+        copies = [member.get("progress") for view in views for member in view["members"]]
+        return max((copy["bytes"] for copy in copies if copy), default=0)
+
+    most = 0
+    while not node.ready():
+        most = max(most, copied())
+        wait_until(lambda: node.ready() or copied() > most, "the snapshot advances")
+
+
 @slow
 def test_a_member_that_was_away_too_long_is_rebuilt(tmp_path, new_cluster):
     """Beyond what the log is kept for, it gets a copy of the state."""
@@ -324,7 +338,8 @@ def test_a_member_that_was_away_too_long_is_rebuilt(tmp_path, new_cluster):
     while written < 1.5 * GIB:  # A disk this busy may cost a leader its place.
         leader = cluster.wait_leader()
         written += size if leader.post("/api/messages", body).status == 201 else 0
-    away.start()
+    away.start(wait=False)
+    wait_rebuilt(cluster, away)
     cluster.wait_agreement()
     assert "it is rebuilt from another member" in away.log()
     message = leader.publish("after")["id"]
