@@ -1,0 +1,56 @@
+"""What the command line asks before a change and says after it, and its short forms."""
+
+import re
+
+import pytest
+
+from node import run_program
+from receiver import Reply
+from steps.api import on_terminal
+from steps.cli import good, run_at
+from steps.monitoring import ROOMY
+from steps.upgrade import wait_level
+
+
+@pytest.fixture
+def node(new_node):
+    made = new_node(ROOMY)
+    wait_level(made)
+    made.topic()
+    return made
+
+
+def test_a_terminal_asks_before_a_replay_or_a_removal(node, receiver):
+    receiver.behaviour = lambda request: Reply(422 if request.message_id == 1 else 200)
+    node.publisher(receiver.url, dead_statuses=[422])
+    node.publish_many(range(3))
+    node.wait_backlog(1)
+    told = on_terminal(node, "replay", "start", "1", answer="n")
+    assert f"Send 3 messages (1 dead, 2 delivered) again to {receiver.url}" in told
+    assert "no messages match" in on_terminal(node, "replay", "start", "1", "--key=a", answer="y")
+    assert node.get("/api/replays").json()["data"] == []
+    assert "replay 1 has started" in on_terminal(node, "replay", "start", "1", answer="y")
+    assert "replay 1 is done: 2 delivered, 1 dead\n" in on_terminal(node, "replay", "watch", "1")
+    told = on_terminal(node, "cluster", "remove", "1", answer="n")
+    assert "Node 1 at" in told and "Remove the node" in told and "nothing was removed" in told
+
+
+def test_a_change_says_what_it_removes_and_how_to_remove(node):
+    node.publisher("https://a.example/", bearer_token="t", headers={"x-a": "1", "x-b": "2"})
+    told = run_at(node, "publisher", "change", "1", "--header=X-A=***", "--header=x-c=3").stderr
+    assert re.findall(r"(\S+) was removed", told) == ["x-b"]
+    move = ["publisher", "change", "1", "--target=https://b.example/", "--header="]
+    assert "or removed with --bearer-token=" in run_at(node, *move).stderr
+    good(run_at(node, *move, "--bearer-token="))
+
+
+def test_short_forms_of_commands(node, tmp_path):
+    node.topic("other")
+    for topic, key in (("orders", "ann"), ("other", "ann"), ("other", "bob")):
+        node.publish_keyed(f"A-{key}", key, topic)
+    assert good(run_at(node, "search", "A-ann")).count("A-") == 2
+    assert good(run_at(node, "message", "erase", "--key=ann")) == "2 messages are erased\n"
+    assert [each["key"] for each in node.messages()] == ["bob"]
+    for where in (f"--file={tmp_path}/tokens", f"--url={node.url}"):
+        made = run_program("token", "create", "shop", "--role=admin", "--quiet", where)
+        assert re.fullmatch(r"po_\S+\n", good(made))

@@ -1,0 +1,28 @@
+"""SSRF protection: addresses that cannot be a target."""
+
+from steps.api import assert_problem
+from steps.publishers import create
+
+
+def test_own_ports_are_no_targets(shared, name):
+    shared.topic(name)
+    for port in (shared.port, shared.raft_port):
+        for host in ("127.0.0.1", "localhost", "[::ffff:127.0.0.1]", "0x7f000001"):
+            answer = create(shared, name, target=f"http://{host}:{port}/x")
+            assert_problem(answer, 400)
+            assert answer.errors["target"] == [
+                "is a forbidden address: a port of the cluster itself"
+            ]
+
+
+def test_strict_policy(new_node, name):
+    node = new_node("--target-policy=strict", "--target-allow=10.1.0.0/16",
+                    "--target-deny=8.8.8.0/24,1.1.1.7")
+    node.topic(name)
+    for target in ("http://127.0.0.1:9/", "http://10.2.3.4/", "http://192.168.1.1/",
+                   "http://8.8.8.9/", "http://1.1.1.7/", "http://localhost/"):
+        answer = create(node, name, target=target)
+        assert_problem(answer, 400)
+        assert list(answer.errors) == ["target"]
+    for target in ("http://10.1.2.3/", "http://1.1.1.8/", "https://example.com/"):
+        assert create(node, name, target=target, active=False).status == 201
