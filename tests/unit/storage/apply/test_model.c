@@ -91,6 +91,13 @@ static void test_level_7_stays_as_it_was(void **state)
     compare(7, STEPS / 3);
 }
 
+/* Members of 1.0.0 may apply the same entries. */
+static void test_level_8_stays_as_it_was(void **state)
+{
+    (void)state;
+    compare(8, STEPS / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -99,6 +106,7 @@ int main(void)
         cmocka_unit_test(test_level_5_stays_as_it_was),
         cmocka_unit_test(test_level_6_stays_as_it_was),
         cmocka_unit_test(test_level_7_stays_as_it_was),
+        cmocka_unit_test(test_level_8_stays_as_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
