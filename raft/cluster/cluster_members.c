@@ -308,8 +308,3 @@ uint64_t cluster_certificate_expires_s(const struct cluster *cluster)
                ? 0
                : certificate_expires_s(transport_credentials(cluster->transport));
 }
-
-uint16_t cluster_port(const struct cluster *cluster)
-{
-    return cluster->transport == NULL || cluster->closing ? 0 : transport_port(cluster->transport);
-}
