@@ -167,7 +167,10 @@ int replays_cancel(struct store *store, struct error *error);
 int messages_remove(struct store *store, uint64_t *ids, uint32_t count, uint64_t *ret_bytes,
                     struct error *error);
 
-/* Removes outdated rows of `done` before a commit, if something was removed. settlement_sweep.c. */
+/* Removes outdated rows of `done` before a commit, if something was removed: settlement_sweep.c.
+ * This is no command, and its progress differs between nodes, because it stops after a number of
+ * page faults. Members cannot diverge by it: it changes only `done`, which is outside the state
+ * hash. */
 int settlements_sweep(struct store *store, struct error *error);
 
 /* Reads the row of a publisher that exists. Its texts are in the command's arena, so that they
