@@ -11,4 +11,4 @@ jobs:
     uses: ./.github/workflows/suite.yml
     with:
       command: .ci/run
-      minutes: 45
+      minutes: 90
