@@ -24,3 +24,7 @@ test('no phrase hides another, and rewording twice changes nothing more', () => 
         assert.equal(reworded(replacement), replacement)
     }
 })
+
+test('the table of phrases does not grow', () => {
+    assert.ok(Object.keys(table).length <= 83, 'word a new sentence well where it is made')
+})

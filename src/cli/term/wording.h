@@ -1,7 +1,8 @@
 /* wording.h - puts the node's sentences into the manual's words.
  *
- * Scripts may match the texts of the API, so those never change. Terminals and the web admin replace
- * the phrases that ui/src/words/wording.json lists. Thread: main. */
+ * JSON and piped output keep their words. Terminals and the web admin replace the phrases that
+ * ui/src/words/wording.json lists. That table is closed: word a new sentence well where it is made.
+ * Thread: main. */
 #ifndef POSTOFFICE_CLI_WORDING_H
 #define POSTOFFICE_CLI_WORDING_H
 

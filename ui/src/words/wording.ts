@@ -1,5 +1,5 @@
-/* Puts the node's sentences into the manual's words. Scripts may match the texts of the API, so those
- * never change. The command line embeds the same table. */
+/* Puts the node's sentences into the manual's words. JSON and piped output keep theirs.
+ * The command line embeds the same table. It is closed: word a new sentence well where it is made. */
 import table from './wording.json'
 
 const replacements: Record<string, string> = table.phrases
