@@ -1,6 +1,7 @@
 #include "disk_choice.h"
 
 #include <stddef.h>
+#include <sys/param.h>
 
 static bool has_room(const struct disk_voter *voter)
 {
@@ -65,4 +66,36 @@ struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, 
                                 .next_id = leaves ? best->node_id : 0,
                                 .left_bytes = left,
                                 .applied_index = applied_by_majority(voters, count, left)};
+}
+
+/* Returns the size of the store up to which the member has room for messages. */
+static uint64_t allowed_by(const struct disk_member *member)
+{
+    uint64_t bytes =
+        member->current ? member->store_bytes + member->free_bytes : member->total_bytes;
+    return MAX(bytes, member->reserve_bytes) - member->reserve_bytes;
+}
+
+static bool majority_allows(const struct disk_member *members, unsigned count, uint64_t bytes)
+{
+    unsigned voters = 0, allowing = 0;
+    for (const struct disk_member *each = members; each < members + count; each++) {
+        voters += each->voter;
+        allowing += each->voter && each->current && allowed_by(each) >= bytes;
+    }
+    return allowing > voters / 2;
+}
+
+uint64_t disk_smallest(const struct disk_member *members, unsigned count)
+{
+    uint64_t least = UINT64_MAX, of_majority = 0;
+    for (const struct disk_member *each = members; each < members + count; each++) {
+        if (each->total_bytes == 0)
+            continue;
+        uint64_t bytes = allowed_by(each);
+        least = MIN(least, MAX(bytes, each->store_bytes));
+        if (majority_allows(members, count, bytes))
+            of_majority = MAX(of_majority, bytes);
+    }
+    return of_majority == 0 ? least : MIN(least, of_majority);
 }

@@ -34,4 +34,18 @@ struct disk_choice {
 /* All voters, among them the leader, `own_id`. */
 struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, uint32_t own_id);
 
+struct disk_member {
+    bool voter;
+    bool current;         /* It has reported lately, and needs no snapshot. */
+    uint64_t total_bytes; /* 0: it has never reported. */
+    uint64_t free_bytes;
+    uint64_t reserve_bytes;
+    uint64_t store_bytes; /* The store's file. */
+};
+
+/* Returns how much the store may take of the smallest disk; UINT64_MAX: no disk is known. A file cannot
+ * shrink, so a disk allows at least the file that it has, unless a smaller store would let a majority
+ * accept messages. A member that is not current counts with its whole disk. */
+uint64_t disk_smallest(const struct disk_member *members, unsigned count);
+
 #endif

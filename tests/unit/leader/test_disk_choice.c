@@ -1,5 +1,6 @@
 /* When a leader with a full disk gives way, to whom, and when nobody can take messages any more. */
 #include "src/leader/disk_choice.h"
+#include "tests/random.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -105,6 +106,39 @@ static void test_delivery_is_paced_by_the_leader_and_the_majority_with_most_spac
     assert_int_equal(choose(voters, 3).applied_index, 0);
 }
 
+static void test_a_low_disk_shrinks_the_store_only_if_that_lets_a_majority_go_on(void **state)
+{
+    enum { STORE = RESERVE / 2, TOTAL = 10 * RESERVE };
+    uint64_t random = random_seed(1);
+    (void)state;
+    for (int round = 0; round < 10000; round++) {
+        struct disk_member all[6];
+        unsigned count = 1 + random_below(&random, 6), voters = 0, now = 0, ever = 0, then = 0;
+        for (unsigned i = 0; i < count; i++)
+            all[i] = (struct disk_member){.voter = i == 0 || random_below(&random, 5) > 0,
+                                          .current = i == 0 || random_below(&random, 5) > 0,
+                                          .total_bytes = TOTAL,
+                                          .free_bytes = random_below(&random, 2 * RESERVE),
+                                          .reserve_bytes = RESERVE,
+                                          .store_bytes = STORE};
+        uint64_t allowed = disk_smallest(all, count);
+        for (struct disk_member *each = all; each < all + count; each++) {
+            bool counts = each->voter && each->current;
+            bool fits = STORE + each->free_bytes >= allowed + RESERVE;
+            voters += each->voter;
+            now += counts && each->free_bytes >= RESERVE;
+            ever += counts && STORE + each->free_bytes > RESERVE;
+            then += counts && fits;
+            assert_true(fits || allowed <= STORE || !each->current);
+            if (!each->current)
+                each->free_bytes = TOTAL - STORE;
+        }
+        assert_int_equal(allowed < STORE, now <= voters / 2 && ever > voters / 2);
+        assert_int_equal(then > voters / 2, ever > voters / 2);
+        assert_int_equal(disk_smallest(all, count), allowed); /* An old report decides nothing. */
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +148,7 @@ int main(void)
         cmocka_unit_test(test_who_does_not_answer_is_not_chosen),
         cmocka_unit_test(test_a_majority_must_have_room),
         cmocka_unit_test(test_alone_and_in_two),
+        cmocka_unit_test(test_a_low_disk_shrinks_the_store_only_if_that_lets_a_majority_go_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
