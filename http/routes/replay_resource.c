@@ -85,6 +85,7 @@ void replay_write(struct json_writer *json, const struct replay *replay)
     write_result(json, replay, "dead", replay->dead);
     write_result(json, replay, "ambiguous", replay->ambiguous);
     write_result(json, replay, "discarded", replay->discarded);
+    write_result(json, replay, "missed", replay->missed);
     json_member_time(json, "started_at", replay->started_ms);
     json_member_time(json, "ended_at", replay->ended_ms);
     json_member_text_or_null(json, "asked_by", replay->asked_by);
@@ -118,6 +119,7 @@ static void write_view(struct request *request, struct json_writer *json,
         json, "target",
         backend->publisher_target(backend->context, view->replay.publisher_id, &request->arena));
     write_publisher_state(json, result, &view->replay, running);
+    json_member_boolean(json, "waits_for_space", view->waits_for_space);
     if (is_new)
         json_member_u64(json, "outside_filter", result->outside_filter);
     json_write_end(json, '}');

@@ -265,6 +265,13 @@ static int run_count(struct service_read *read, struct view *view, struct error 
 
 /* ---- Recorded replays ---- */
 
+static void complete_list(struct service_read *read)
+{
+    const struct replay_page *page = read->result.publishers.replays;
+    service_add_activities(read);
+    maintenance_mark_waiting(read->service->parts.maintenance, page->replays, page->count);
+}
+
 static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_page *page = arena_take(&read->job.arena, sizeof *page);
@@ -273,7 +280,7 @@ static int run_list(struct service_read *read, struct view *view, struct error *
         return rc;
     read->result.publishers.replays = page;
     read->result.publishers.all = page->publishers;
-    read->complete = service_add_activities;
+    read->complete = complete_list;
     read->result.publishers.count = page->publisher_count;
     return 0;
 }

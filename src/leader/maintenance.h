@@ -21,6 +21,9 @@ void maintenance_applied(struct maintenance *maintenance, const struct applied *
 void maintenance_follow(struct maintenance *maintenance, const struct applied *applied);
 /* Returns the default retention that is in effect. */
 uint64_t maintenance_retention_seconds(const struct maintenance *maintenance);
+/* Sets `waits_for_space` of these replays. */
+void maintenance_mark_waiting(const struct maintenance *maintenance, struct replay_view *replays,
+                              uint32_t count);
 /* Wakes the jobs that free space, if the store nears its limit. Call it several times a second. */
 void maintenance_watch_space(struct maintenance *maintenance);
 

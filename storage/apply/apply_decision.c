@@ -163,6 +163,7 @@ static int retry(struct store *store, const struct subject *subject, int *ret_co
     bool holds = waits || (row.state == DELIVERY_AMBIGUOUS && publisher->on_poison == POISON_BLOCK);
     row.budget_from = budget_reset(row.attempts);
     row.revertible = false; /* It is wanted whatever becomes of its replay. */
+    row.settled_ms = 0;
     /* The request keeps the replay's id. A receiver would otherwise take it for a duplicate of the
      * first delivery. */
     if (!waits && store->level < FEATURE_LEVEL_RETRIED_REPLAY)

@@ -365,6 +365,15 @@ static bool cutoff_allowed(const struct store *store, const struct topic_state *
     return (now_ms - cutoff_ms) / 1000 >= options.retention_seconds;
 }
 
+static int note_early(struct store *store, const struct expiry *expiry, struct error *error)
+{
+    struct global_row *global = &store->global;
+    bool clock_went_back = global->early_cutoff_ms > global->clock_ms;
+    if (expiry->cutoff_ms > global->early_cutoff_ms || clock_went_back)
+        global->early_cutoff_ms = expiry->cutoff_ms;
+    return replays_count_missed(store, expiry, error);
+}
+
 int apply_expire(struct store *store, const struct command *command, struct command_result *result,
                  struct error *error)
 {
@@ -375,17 +384,19 @@ int apply_expire(struct store *store, const struct command *command, struct comm
     struct topic_state *topic = machine_topic(store, decoded.topic_id);
     if (topic == NULL)
         result->code = ERR_NOT_FOUND;
-    else if (decoded.mode == EXPIRE_OLD && !cutoff_allowed(store, topic, decoded.cutoff_ms))
+    else if (expire_is_by_age(decoded.mode) && !cutoff_allowed(store, topic, decoded.cutoff_ms))
         result->code = ERR_INVALID;
     if (result->code != 0)
         return 0;
     result->topic_id = topic->id;
     result->id = topic->id;
-    if (decoded.mode >= EXPIRE_EXCESS && store->level >= FEATURE_LEVEL_ROOM)
+    if (expire_is_by_quota(decoded.mode) && store->level >= FEATURE_LEVEL_ROOM)
         return topic_remove_excess(store, topic, &decoded, result, error);
     struct expiry expiry;
     if (prepare(store, topic, &decoded, &expiry))
         rc = remove_range(store, topic, &expiry, result, error);
+    if (rc == 0 && expiry.early && expiry.count > 0)
+        rc = note_early(store, &expiry, error);
     result->count = expiry.count;
     result->position = expiry.next;
     return rc;

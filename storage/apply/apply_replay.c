@@ -8,6 +8,7 @@
  * is all that the replay does for it. */
 #include "storage/apply/apply.h"
 #include "storage/tables/delivery_row.h"
+#include "storage/tables/expiry.h"
 #include "storage/tables/log_walk.h"
 #include "storage/tables/outcome.h"
 #include "storage/tables/position.h"
@@ -237,9 +238,16 @@ int apply_replay_cancel(struct store *store, const struct command *command,
     return job_put(store, &job, error);
 }
 
-/* Finds the next running replay above *id of a publisher that is gone. ERR_END. */
-static int next_orphan(struct store *store, uint32_t id, struct replay *ret_job,
-                       struct error *error)
+static uint32_t topic_of(struct store *store, const struct replay *job)
+{
+    const struct publisher_state *publisher = machine_publisher(store, job->publisher_id);
+    return publisher != NULL ? publisher->topic_id : 0;
+}
+
+/* Finds the topic's next running replay above the id. Topic 0 stands for publishers that are gone.
+ * Errors: ERR_END. */
+static int next_running(struct store *store, uint32_t topic_id, uint32_t id, struct replay *ret_job,
+                        struct error *error)
 {
     struct cursor cursor = {0};
     struct key from = key_of_u32(id + 1);
@@ -255,8 +263,7 @@ static int next_orphan(struct store *store, uint32_t id, struct replay *ret_job,
             rc = replay_row_decode(id, cursor.content, ret_job);
         if (rc != 0)
             rc = record_error(error, rc, DATABASE_REPLAY, cursor.key);
-        else if (ret_job->state == REPLAY_RUNNING &&
-                 machine_publisher(store, ret_job->publisher_id) == NULL)
+        else if (ret_job->state == REPLAY_RUNNING && topic_of(store, ret_job) == topic_id)
             break;
         else
             rc = cursor_next(&cursor, error);
@@ -271,11 +278,28 @@ int replays_cancel(struct store *store, struct error *error)
 {
     struct replay job = {0};
     int rc;
-    while ((rc = next_orphan(store, job.id, &job, error)) == 0) {
+    while ((rc = next_running(store, 0, job.id, &job, error)) == 0) {
         job.state = REPLAY_CANCELLED;
         rc = job_put(store, &job, error);
         if (rc != 0)
             break;
+    }
+    return rc == ERR_END ? 0 : rc;
+}
+
+int replays_count_missed(struct store *store, const struct expiry *expiry, struct error *error)
+{
+    struct replay job = {0};
+    int rc = 0;
+    while (rc == 0 && (rc = next_running(store, expiry->topic_id, job.id, &job, error)) == 0) {
+        uint32_t missed = 0;
+        for (uint32_t i = 0; i < expiry->count; i++) {
+            uint64_t position = expiry->expired[i].position;
+            missed += position >= job.cursor && position <= job.upto;
+        }
+        job.missed += missed;
+        if (missed > 0 && replay_repeats_settled(&job))
+            rc = job_put(store, &job, error);
     }
     return rc == ERR_END ? 0 : rc;
 }
@@ -373,6 +397,16 @@ static int keep_queued(struct store *store, uint32_t publisher_id, uint64_t posi
                       encoder_slice(&store->scratch), error);
 }
 
+/* Returns the `settled_ms` for a row that a replay takes. */
+static uint64_t first_settled_ms(const struct delivery_row *row)
+{
+    if (row->state == DELIVERY_DEAD || row->state == DELIVERY_AMBIGUOUS)
+        return 0;
+    if (row->state == DELIVERY_FILTERED)
+        return 1; /* It has no time, so the message's arrival decides. */
+    return row->settled_ms != 0 ? row->settled_ms : row->since_ms;
+}
+
 static int again(struct store *store, struct publisher_state *publisher, uint64_t position,
                  struct replay *job, bool *ret_matched, struct error *error)
 {
@@ -394,6 +428,8 @@ static int again(struct store *store, struct publisher_state *publisher, uint64_
     (*counter)--;
     progress->retrying++;
     machine_touch_publisher(store, publisher);
+    if (store->level >= FEATURE_LEVEL_EARLY)
+        row.settled_ms = first_settled_ms(&row);
     row.revertible = store->level >= FEATURE_LEVEL_REVERT;
     row.former = (struct former_delivery){row.state, row.budget_from, row.replay_id, row.since_ms};
     row.state = DELIVERY_RETRYING;

@@ -234,12 +234,15 @@ static void global_row_serialize(struct serializer *s, struct global_row *row)
     serialize_u32(s, &row->next_publisher_id);
     serialize_u64(s, &row->next_token_id);
     serialize_u64(s, &row->next_audit_id);
-    if (!serialize_has_more(s, row->restored_ms != 0 || row->hashed_from != 0))
+    bool has_cutoff = row->early_cutoff_ms != 0;
+    if (!serialize_has_more(s, row->restored_ms != 0 || row->hashed_from != 0 || has_cutoff))
         return;
     serialize_u64(s, &row->restored_ms);
     serialize_u64(s, &row->origins_from);
-    if (serialize_has_more(s, row->hashed_from != 0))
+    if (serialize_has_more(s, row->hashed_from != 0 || has_cutoff))
         serialize_u64(s, &row->hashed_from);
+    if (serialize_has_more(s, has_cutoff))
+        serialize_u64(s, &row->early_cutoff_ms);
 }
 DEFINE_ENCODER(global_row_encode, struct global_row, global_row_serialize)
 DEFINE_DECODER(global_row_decode, struct global_row, global_row_serialize)
@@ -330,7 +333,8 @@ static void delivery_row_serialize(struct serializer *s, struct delivery_row *ro
 {
     serialize_enum(s, &row->state, DELIVERY_FILTERED);
     bool revertible = row->revertible && row->state == DELIVERY_RETRYING;
-    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted, &revertible);
+    bool repeated = row->settled_ms != 0;
+    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted, &revertible, &repeated);
     if (s->in != NULL)
         row->revertible = revertible;
     serialize_u64(s, &row->key);
@@ -341,6 +345,10 @@ static void delivery_row_serialize(struct serializer *s, struct delivery_row *ro
     serialize_u64(s, &row->since_ms);
     serialize_u64(s, &row->due_ms);
     attempt_history_serialize(s, &row->history);
+    if (repeated) {
+        serialize_u64(s, &row->settled_ms);
+        serialize_check(s, row->settled_ms != 0);
+    }
     if (!revertible)
         return;
     serialize_enum(s, &row->former.state, DELIVERY_FILTERED);
@@ -414,10 +422,13 @@ static void replay_row_serialize(struct serializer *s, struct replay *replay)
     serialize_u64(s, &replay->dead);
     serialize_u64(s, &replay->ambiguous);
     serialize_u64(s, &replay->discarded);
-    if (serialize_has_more(s, replay->unexamined != 0)) {
-        serialize_u64(s, &replay->unexamined);
-        serialize_check(s, replay->unexamined != 0);
-    }
+    if (!serialize_has_more(s, replay->unexamined != 0 || replay->missed != 0))
+        return;
+    serialize_u64(s, &replay->unexamined);
+    bool has_missed = serialize_has_more(s, replay->missed != 0); /* FEATURE_LEVEL_EARLY */
+    if (has_missed)
+        serialize_u64(s, &replay->missed);
+    serialize_check(s, has_missed ? replay->missed != 0 : replay->unexamined != 0);
 }
 DEFINE_ENCODER(replay_row_encode, struct replay, replay_row_serialize)
 static DEFINE_DECODER(replay_decode, struct replay, replay_row_serialize)

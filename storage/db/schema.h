@@ -229,10 +229,12 @@ struct global_row {
     uint32_t next_publisher_id;
     uint64_t next_token_id; /* Below 2^32. */
     uint64_t next_audit_id;
-    /* From FEATURE_LEVEL_ORIGINS on, and encoded only if one of the three is not 0. */
+    /* From FEATURE_LEVEL_ORIGINS on, and encoded only if one of the rest is not 0. */
     uint64_t restored_ms;  /* The state was not restored after this time. */
     uint64_t origins_from; /* Lower ids may have left by links with their public id. */
     uint64_t hashed_from;  /* As in struct id_spaces; 0 is not encoded. */
+    /* The latest cutoff of an EXPIRE_EARLY; 0 is not encoded. */
+    uint64_t early_cutoff_ms;
 };
 void global_row_encode(struct encoder *out, const struct global_row *row);
 int global_row_decode(struct slice content, struct global_row *ret_row);
@@ -323,6 +325,8 @@ struct delivery_row {
     uint64_t since_ms;    /* When it entered this state. */
     uint64_t due_ms;      /* RETRYING: its next attempt. */
     struct attempt_history history;
+    /* When it had settled before replays repeated it; 0: it is no repetition (FEATURE_LEVEL_EARLY). */
+    uint64_t settled_ms;
     /* A cancel of its replay brings `former` back. Both are stored only while it is RETRYING
      * (FEATURE_LEVEL_REVERT). */
     bool revertible;

@@ -373,7 +373,18 @@ enum expire_mode {
      * FEATURE_LEVEL_ROOM on it is a step of storage/tables/room.h, and has no positions. */
     EXPIRE_EXCESS = 2,
     EXPIRE_DROPPING = 3, /* The same after a step that has dropped. Needs FEATURE_LEVEL_ROOM. */
+    /* As EXPIRE_OLD, for --retention-min. A replay's repetition of a settled delivery does not make
+     * the message young, and replays count what they miss. Needs FEATURE_LEVEL_EARLY. */
+    EXPIRE_EARLY = 4,
 };
+static inline bool expire_is_by_age(enum expire_mode mode)
+{
+    return mode == EXPIRE_OLD || mode == EXPIRE_EARLY;
+}
+static inline bool expire_is_by_quota(enum expire_mode mode)
+{
+    return mode == EXPIRE_EXCESS || mode == EXPIRE_DROPPING;
+}
 
 /* Removes messages at positions [from, upto]. From FEATURE_LEVEL_QUOTAS on it moves a publisher's
  * `next` past messages that were discarded before their turn, so that they are removed although the
@@ -386,7 +397,7 @@ struct command_expire {
     uint32_t topic_id;
     uint64_t from;
     uint64_t upto;
-    uint64_t cutoff_ms; /* For EXPIRE_OLD. */
+    uint64_t cutoff_ms; /* For EXPIRE_OLD and EXPIRE_EARLY. */
     enum expire_mode mode;
     uint64_t room_bytes; /* For EXPIRE_EXCESS. */
 };

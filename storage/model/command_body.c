@@ -208,7 +208,7 @@ static void expire_serialize(struct serializer *s, struct command_expire *expire
     serialize_u64(s, &expire->cutoff_ms);
     if (!serialize_has_more(s, expire->mode != EXPIRE_OLD))
         return;
-    serialize_enum(s, &expire->mode, EXPIRE_DROPPING);
+    serialize_enum(s, &expire->mode, EXPIRE_EARLY);
     serialize_check(s, expire->mode != EXPIRE_OLD);
     serialize_u64(s, &expire->room_bytes);
 }

@@ -93,6 +93,13 @@ bool replay_is_for_centre(const struct replay *replay)
     return replay->asked_by.length > 0 && !token_name_is_valid(replay->asked_by);
 }
 
+bool replay_repeats_settled(const struct replay *replay)
+{
+    return !replay->reverting && !replay_is_for_centre(replay) &&
+           (replay_wants(replay, DELIVERY_DELIVERED) || replay_wants(replay, DELIVERY_FILTERED) ||
+            replay_wants(replay, DELIVERY_DISCARDED));
+}
+
 void replay_cut_at_cursor(struct replay *replay, uint64_t next, uint64_t ahead, uint32_t level)
 {
     if (replay->request.action != REPLAY_SEND || replay->upto < next)

@@ -143,8 +143,9 @@ struct replay_query {
 struct replay_page {
     struct replay_view {
         struct replay replay;
-        struct slice topic; /* Name; empty: the publisher was deleted. */
-    } * replays;            /* Newest first. */
+        struct slice topic;   /* Name; empty: the publisher was deleted. */
+        bool waits_for_space; /* The store does not know it; the service sets it. */
+    } * replays;              /* Newest first. */
     uint32_t count;
     /* `before` of the next page; 0: none. A page may be short, because a query examines at most
      * BOUND_READ_RECORDS rows. */

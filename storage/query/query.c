@@ -15,6 +15,7 @@ int query_identity(struct view *view, struct cluster_identity *ret, struct error
     memcpy(ret->cluster_id, row.cluster_id, sizeof ret->cluster_id);
     ret->clock_ms = row.clock_ms;
     ret->restored_ms = row.restored_ms;
+    ret->early_cutoff_ms = row.early_cutoff_ms;
     ret->origins_from = row.origins_from;
     rc = record_get_id_spaces(&view->transaction, &row, &ret->id_spaces, error);
     if (rc == 0)

@@ -16,6 +16,20 @@ int query_replay_slice(struct view *view, const struct replay *replay, uint64_t 
                        uint32_t count_max, size_t bytes_max, struct arena *arena,
                        struct replay_slice *ret, struct error *error);
 
+/* The positions that the replays of settled messages have yet to examine. */
+struct replay_needs {
+    struct replay_need {
+        uint32_t replay_id;
+        uint32_t topic_id;
+        uint64_t from; /* Both are included. */
+        uint64_t upto;
+    } * all;
+    uint32_t count;
+    uint64_t rows; /* All replays that are kept. */
+};
+int query_replay_needs(struct view *view, struct arena *arena, struct replay_needs *ret,
+                       struct error *error);
+
 /* Finds the publisher's oldest replay that has steps left; NULL: there is none. */
 int query_first_replay(struct view *view, uint32_t publisher_id, struct arena *arena,
                        struct replay **ret_replay, struct error *error);

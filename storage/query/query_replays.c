@@ -1,6 +1,7 @@
 /* Queries single replays and lists of them. */
 #include "storage/query/query.h"
 
+#include "storage/query/query_replay.h"
 #include "storage/query/view.h"
 
 static int replay_take(const struct cursor *at, struct arena *arena, struct replay *ret_replay,
@@ -55,6 +56,46 @@ int query_replays(struct view *view, bool running, uint32_t after_id, uint32_t l
         return rc;
     *ret = list;
     *ret_count = count;
+    return 0;
+}
+
+static int need_add(struct view *view, const struct cursor *at, struct replay_needs *needs,
+                    struct error *error)
+{
+    struct arena scratch = {0};
+    struct replay replay = {0};
+    struct publisher publisher;
+    int rc = replay_take(at, &scratch, &replay, error);
+    if (rc == 0 && replay_is_selecting(&replay) && replay_repeats_settled(&replay)) {
+        rc = view_publisher(view, replay.publisher_id, &scratch, &publisher, error);
+        if (rc == 0)
+            needs->all[needs->count++] =
+                (struct replay_need){replay.id, publisher.topic_id, replay.cursor, replay.upto};
+    }
+    arena_close(&scratch);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* A damaged replay must not keep retention from making space. */
+int query_replay_needs(struct view *view, struct arena *arena, struct replay_needs *ret,
+                       struct error *error)
+{
+    struct cursor cursor = {0};
+    struct replay_needs needs = {0};
+    int rc = record_count(&view->transaction, DATABASE_REPLAY, &needs.rows, error);
+    needs.all = arena_take(arena, (needs.rows + 1) * sizeof *needs.all);
+    if (rc == 0)
+        rc = cursor_open_lenient(&view->transaction, DATABASE_REPLAY, slice_of(NULL, 0), &cursor,
+                                 error);
+    while (rc == 0 && needs.count < needs.rows) {
+        rc = cursor.damaged ? 0 : need_add(view, &cursor, &needs, error);
+        if (rc == 0)
+            rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    if (rc != 0 && rc != ERR_END)
+        return rc;
+    *ret = needs;
     return 0;
 }
 

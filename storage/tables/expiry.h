@@ -54,6 +54,7 @@ struct expiry {
     uint64_t upto;
     enum expiry_kind kind;
     uint64_t cutoff_ms; /* For EXPIRY_OLD. */
+    bool early;         /* EXPIRE_EARLY */
     /* The log's clock, and when it was set back (0: never). A time after the clock counts as the
      * moment when it was set back. */
     uint64_t clock_ms;
@@ -83,7 +84,7 @@ struct expiry {
     uint64_t young_ms; /* No cutoff before this one would find more; 0: none would. */
 };
 
-/* Sets `kind` and `freed_max` for a command's mode. Returns false if the topic allows nothing to be
+/* Sets `kind`, `early` and `freed_max` for a command's mode. Returns false if the topic allows nothing to be
  * removed in that mode. */
 bool expiry_select(struct expiry *expiry, const struct command_expire *command,
                    const struct topic *topic);

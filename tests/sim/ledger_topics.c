@@ -33,7 +33,7 @@ static void let_go(struct world *world, const struct command_expire *expire)
         uint64_t position = model_position(ledger->model, id);
         if (expire != NULL)
             check_expired(world, position,
-                          expire->mode == EXPIRE_OLD ? expire->cutoff_ms : UINT64_MAX);
+                          expire_is_by_age(expire->mode) ? expire->cutoff_ms : UINT64_MAX);
         ledger->gone[id] = true;
         ledger->tokens[ledger->token_of[id]].gone++;
         if (position != 0)

@@ -112,6 +112,16 @@ static void warn_of_backlog(const json_t *data)
                 count, count == 1 ? "" : "s", publisher);
 }
 
+static void warn_of_missed(const json_t *data)
+{
+    long long count = json_count_of(data, "missed");
+    if (count > 0)
+        fprintf(stderr,
+                "warning: the replay missed up to %lld message%s, which --retention-min removed to "
+                "make space\n",
+                count, count == 1 ? "" : "s");
+}
+
 static void show_end(const json_t *data)
 {
     struct encoder counts = {0};
@@ -124,6 +134,7 @@ static void show_end(const json_t *data)
     outcome_print(data, "replay %lld is %s: %s", json_count_of(data, "id"),
                   json_text_of(data, "state"), encoder_text(&counts));
     encoder_close(&counts);
+    warn_of_missed(data);
     warn_of_backlog(data);
 }
 

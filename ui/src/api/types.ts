@@ -2994,6 +2994,13 @@ export interface components {
              */
             discarded: number | null;
             /**
+             * Format: int64
+             * @description Messages of its range that `--retention-min` removed before the replay reached them. It is an upper bound, because the replay might not have selected them.
+             */
+            missed?: number | null;
+            /** @description Whether it queues no further messages until the store has more space. */
+            waits_for_space?: boolean;
+            /**
              * Format: date-time
              * @description When the replay started.
              */

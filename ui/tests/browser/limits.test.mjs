@@ -1,6 +1,7 @@
-/* Limits of topics: a topic near its limit says so, and its form changes what it does there. */
+/* Limits of topics and of the store: pages say what is near its limit, and what that causes. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { until } from '../cluster.mjs'
 import { open, press, says, startCluster } from '../world.mjs'
 
 test('a nearly full topic says so, and can be told to drop its oldest messages', async (t) => {
@@ -19,4 +20,23 @@ test('a nearly full topic says so, and can be told to drop its oldest messages',
     await press(page, 'Save')
     await says(page, 'removes the oldest messages, even undelivered ones')
     assert.equal((await cluster.api('GET', '/api/topics/readings')).when_full, 'drop_oldest')
+})
+
+test('a replay says that it waits for space, and what it has missed', async (t) => {
+    const { cluster } = await startCluster(1, ['--max-store-bytes=16MiB', '--retention-min=1s'])
+    const filter = { attributes: { kind: 'none' } }
+    for (const name of ['orders', 'ballast']) await cluster.api('POST', '/api/topics', { name })
+    await cluster.api('POST', '/api/publishers', { topic: 'orders', target: 'http://127.0.0.1:1/', filter })
+    await cluster.api('POST', '/api/bulk_messages', { topic: 'orders', payload: [1, 2, 3] })
+    await cluster.api('PATCH', '/api/topics/orders', { when_full: 'refuse' })
+    await until('the store is full', async () => {
+        if ((await cluster.api('GET', '/api/troubles')).data.some((one) => one.kind === 'disk_full')) return true
+        await cluster.api('POST', '/api/messages', { topic: 'ballast', payload: 'x'.repeat(900_000) })
+        return false
+    })
+    await cluster.api('POST', '/api/publishers/1/replay', { state: 'filtered' })
+    const page = await open(t, cluster.nodes[0].url, 'replays', { expected: [/503.*readyz/] })
+    await says(page, 'Waiting for space in the store.')
+    await cluster.api('PATCH', '/api/topics/orders', { when_full: 'forget_settled' })
+    await says(page, 'Missed up to 3 messages')
 })

@@ -1,0 +1,109 @@
+"""On a store that --retention-min keeps level, new messages come first, then replays, then history.
+Neither a replay nor an absent member makes it refuse a message, and no loss goes unreported."""
+
+import time
+
+import pytest
+
+from cluster import PATIENT
+from marks import release_only
+from node import run_program, wait_until
+from receiver import fail, ok
+from steps.delivery import used_bytes
+from steps.storage import on_small_disks
+from test_disk import leave_free
+from test_full_store import problems, replay
+from volume import MIB
+
+pytestmark = release_only
+
+LIMIT = 32 * MIB
+NOTHING = {"attributes": {"kind": "none"}}  # This filter settles messages without a request.
+LONG = 240
+NIGHTLY = pytest.mark.nightly
+
+
+def make_topics(node, target):
+    for name in "orders", "other":
+        node.topic(name)
+        node.publisher(target, name, filter=NOTHING, seconds_retry=1, retry_max_seconds=1)
+
+
+def share(node):
+    time.sleep(0.3)  # The node measures its store four times a second.
+    return used_bytes(node) / (LIMIT * 0.9)
+
+
+def publish_percent(node, topic, size):
+    return node.publish_many(["x" * size] * (LIMIT // 110 // size), topic)
+
+
+def make_history(node, size):
+    ids = []
+    while (lacking := 0.81 - share(node)) > 0:
+        for _ in range(1 + int(lacking * 40)):
+            ids += publish_percent(node, "orders", size)
+        node.message(ids[-1])  # A read makes the store commit.
+    node.wait_backlog(1)
+    return ids
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("size, publisher", [
+    (1, "healthy"), (1, "paused"), pytest.param(1, "failing", marks=NIGHTLY),
+    *(pytest.param(3, each, marks=NIGHTLY) for each in ("healthy", "paused", "failing"))])
+def test_a_replay_refuses_no_message_and_reports_what_it_misses(
+    new_cluster, receiver, seed, size, publisher
+):
+    cluster = new_cluster(*PATIENT, f"--max-store-bytes={LIMIT}", "--retention-min=1s", size=size)
+    node = cluster.wait_leader()
+    make_topics(node, receiver.url)
+    history = make_history(node, seed.randint(2500, 4000))
+    absent = seed.sample(cluster.others(node), size // 2)
+    for member in absent:
+        member.kill()
+    if publisher == "paused":
+        node.post("/api/publishers/1/pause")
+    receiver.behaviour = fail(seed.choice([404, 500])) if publisher == "failing" else ok
+    state = replay(node, state="filtered")
+    newer = []
+    # Publishing waits for the node, so that the machine's speed decides nothing.
+    most = 0.86 if publisher == "healthy" else 0.92
+    for _ in range(seed.randint(22, 30)):
+        wait_until(lambda: share(node) < most, "there is space", LONG)
+        newer += publish_percent(node, seed.choice(["orders", "other"]), 100_000)
+        node.message(newer[-1])
+    assert all(node.message(each) for each in newer), "the oldest messages go first"
+
+    receiver.behaviour = ok
+    node.post("/api/publishers/1/resume")
+    watched = run_program("replay", "watch", "1", f"--url={node.url}", timeout=LONG)
+    sent, missed = {each.message_id for each in receiver.arrived()}, state()["missed"]
+    assert len(set(history) - sent) == missed and state()["delivered"] == len(sent)
+    assert (missed > 0) == (publisher != "healthy") == (f"missed up to {missed} " in watched.stderr)
+    for member in absent:
+        member.start()
+    cluster.wait_agreement()
+
+
+@pytest.mark.on_disk
+def test_the_low_disk_of_a_minority_costs_little_history_and_none_once_it_is_down(
+    volumes, new_cluster
+):
+    cluster = new_cluster(*PATIENT, "--retention-min=1s", make=on_small_disks(volumes, 3))
+    leader, _, low = cluster.nodes
+    cluster.make_leader(leader)
+    make_topics(leader, "http://127.0.0.1:1/")
+    ids = [leader.publish("x" * 100_000, quiet=True)["id"] for _ in range(40)]
+    cluster.wait_agreement()
+    time.sleep(2)  # All members have reported their files, and the minimum is over.
+    leave_free(low.directory.parent, 80 * MIB)
+    wait_until(lambda: "disk_low" in problems(leader), "the leader knows")
+    time.sleep(2)
+    assert leader.get(f"/api/messages/{ids[20]}").status == 200
+    low.kill()
+    wait_until(lambda: b'"unreachable"' in leader.get("/api/cluster").body, "it is down")
+    for _ in range(10):
+        leader.message(leader.publish("x" * 900_000, quiet=True)["id"])
+    time.sleep(2)
+    assert leader.get(f"/api/messages/{ids[20]}").status == 200
