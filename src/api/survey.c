@@ -82,6 +82,7 @@ void service_troubles(void *context, uint64_t ticket, enum backend_consistency c
     struct service_read *read = service_read_new(context, ticket, run);
     read->survey = survey_begin(read, caller);
     read->survey->hosts.list = read->survey->list;
+    survey_prepare_quota(read->survey);
     read->then = end;
     service_read_submit(read, consistency);
 }

@@ -32,6 +32,16 @@ struct held {
     uint32_t certain_id;
 };
 
+/* The search for a quota that would end a full store. */
+struct quota_offer {
+    uint32_t work;         /* The rows that it may still read; 0: there is no search. */
+    uint64_t least_bytes;  /* The quota must free so much, ... */
+    uint64_t wanted_bytes; /* ... and should free so much. */
+    uint32_t topic_id;     /* The best one so far; 0: none. */
+    uint64_t settled_bytes;
+    uint64_t mib;
+};
+
 struct survey {
     struct service *service;
     struct trouble_list *list;
@@ -48,6 +58,7 @@ struct survey {
     struct store_holder maybe_holder; /* As the list's holder, if filters excluded nothing. */
     uint64_t topic_bytes;             /* Of all topics. */
     struct host_troubles hosts;       /* Metrics leave it without a list. */
+    struct quota_offer quota;
     struct topic_size {
         uint32_t id;
         uint64_t bytes;
@@ -73,6 +84,11 @@ void survey_find_holder(struct survey *survey);
 void survey_add_no_room(struct survey *survey, const struct backend_member *own,
                         const char *reason);
 void survey_check_room(struct survey *survey, const struct backend_member *member);
+/* survey_quota.c, in this order. The last returns whether it has added a quota to the entry. */
+void survey_prepare_quota(struct survey *survey);
+int survey_rank_quota(struct survey *survey, struct view *view, const struct topic *topic,
+                      struct error *error);
+bool survey_offer_quota(struct survey *survey, struct trouble_entry *entry);
 /* survey_cluster.c */
 void survey_add_cluster(struct survey *survey, const struct backend_status *status);
 /* survey_sites.c */

@@ -1,5 +1,5 @@
 /* The troubles of disks and of the store's limit. They judge by the room for further messages, as
- * admission does, and name what takes that room. Their commands only look. */
+ * admission does, and name what takes that room. Their commands only look, except that of survey_quota.c. */
 #include "survey.h"
 
 #include "storage/model/target_host.h"
@@ -52,10 +52,9 @@ static void add_retention(struct survey *survey, struct trouble_entry *entry)
     entry->advice = troubles_print(
         list, "%s Settled messages stay until their topic's retention is over. %s", entry->advice,
         survey->service->parts.watermarks.retention_min_seconds == 0
-            ? "Shorten it with `topic change --retention-seconds`, or set --retention-min, which "
-              "removes the oldest early when space runs out."
-            : "--retention-min does not free enough: lower it, or use `topic change "
-              "--retention-seconds` for the topics that it spares.");
+            ? "--retention-min removes the oldest early when space runs out."
+            : "--retention-min does not free enough: it is too long, or spares the largest "
+              "topics.");
     if (maybe->bytes > 2 * list->holder.bytes)
         entry->advice =
             troubles_print(list,
@@ -96,7 +95,8 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct back
     } else if (survey->topic_bytes > 0) {
         entry->command = "postoffice topic list";
     }
-    if (survey->topic_bytes > 0)
+    bool has_quota = kind == TROUBLE_DISK_FULL && survey_offer_quota(survey, entry);
+    if (!has_quota && survey->topic_bytes > 0)
         add_retention(survey, entry);
     if (survey->service->keys.bytes > member->store_bytes / 2)
         entry->advice = troubles_print(

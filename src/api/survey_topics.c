@@ -218,6 +218,9 @@ static int check(struct survey *survey, struct view *view, const struct topic *t
     check_waiting(survey, topic);
     rank_size(survey, topic);
     rank_holder(survey, topic);
+    int rc = survey_rank_quota(survey, view, topic, error);
+    if (rc != 0)
+        return rc;
     return check_limit(survey, view, topic, losses != NULL ? losses->refused_ms : 0, error);
 }
 

@@ -1,0 +1,79 @@
+/* The way out of a store that is full of settled messages: a quota for the topic that has the most.
+ *
+ * It is offered only where it removes nothing that anybody waits for. So the topic has
+ * WHEN_FULL_FORGET_SETTLED, a publisher and no link, and the quota is above its unsettled bytes. */
+#include "survey.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+enum {
+    MIB = 1024 * 1024,
+    WANTED_PERCENT = 75,  /* Of the store's space. Above that, `status` warns. */
+    KEPT_SHARE = 4,       /* One part in so many of the settled bytes stays for new messages. */
+    GAIN_PERCENT_MIN = 1, /* A quota that leaves less of the space free is no way out. */
+};
+
+void survey_prepare_quota(struct survey *survey)
+{
+    const struct writer_statistics *store = service_statistics(survey->service);
+    const struct watermarks *limits = &survey->service->parts.watermarks;
+    if (survey->reach.length > 0 || watermarks_reason(store, limits) == NULL)
+        return;
+    uint64_t disk = store->space.file_bytes + store->disk_free_bytes;
+    uint64_t space = watermarks_capacity(store, limits, disk - MIN(disk, limits->free_bytes_min));
+    uint64_t used = MAX(watermarks_used(store), space);
+    survey->quota =
+        (struct quota_offer){.work = BOUND_READ_RECORDS,
+                             .least_bytes = used - space / 100 * (100 - GAIN_PERCENT_MIN),
+                             .wanted_bytes = used - space / 100 * WANTED_PERCENT};
+}
+
+int survey_rank_quota(struct survey *survey, struct view *view, const struct topic *topic,
+                      struct error *error)
+{
+    struct quota_offer *offer = &survey->quota;
+    const struct held *held = table_get(&survey->held, topic->id);
+    uint64_t unsettled = topic->bytes;
+    bool has_link;
+    if (offer->work <= (held != NULL ? held->most : 0) || topic->publishers == 0 ||
+        topic->options.when_full != WHEN_FULL_FORGET_SETTLED ||
+        topic->bytes <= MAX(offer->least_bytes, offer->settled_bytes))
+        return 0;
+    int rc = query_topic_has_link(view, topic, &has_link, error);
+    if (rc == 0 && !has_link)
+        rc = query_unsettled_bytes(view, topic, &offer->work, &unsettled, error);
+    uint64_t settled = topic->bytes - unsettled;
+    uint64_t freed = MIN(offer->wanted_bytes, settled - settled / KEPT_SHARE);
+    uint64_t mib = (topic->bytes - freed) / MIB + 1;
+    if (settled > offer->settled_bytes && mib * MIB + offer->least_bytes <= topic->bytes) {
+        offer->topic_id = topic->id;
+        offer->settled_bytes = settled;
+        offer->mib = mib;
+    }
+    return rc;
+}
+
+bool survey_offer_quota(struct survey *survey, struct trouble_entry *entry)
+{
+    struct trouble_list *list = survey->list;
+    const struct quota_offer *offer = &survey->quota;
+    const struct topic *topic = catalog_topic(survey->service->parts.catalog, offer->topic_id);
+    if (topic == NULL || offer->settled_bytes < list->holder.bytes)
+        return false;
+    uint64_t before = topic->options.max_backlog_bytes;
+    if (before != 0 && before <= offer->mib * MIB) /* It has just been set. */
+        return false;
+    const char *name = (const char *)arena_copy(list->arena, topic->options.name).data;
+    entry->advice = troubles_print(
+        list,
+        "%s To make space at once, give topic %s a quota of %" PRIu64
+        " MiB. That permanently removes its oldest settled messages, but no undelivered one. "
+        "Afterwards, `postoffice topic change %s --max-backlog-bytes %s` %s.",
+        entry->advice, name, offer->mib, name,
+        before == 0 ? "\"\"" : troubles_print(list, "%" PRIu64, before),
+        before == 0 ? "lifts the quota" : "restores its present quota");
+    entry->command = troubles_print(
+        list, "postoffice topic change %s --max-backlog-bytes %" PRIu64 "MiB", name, offer->mib);
+    return true;
+}
