@@ -80,11 +80,11 @@ void name_cache_close(struct name_cache *cache)
 
 /* ---- The order of addresses ---- */
 
-static bool has_worked(const struct name_addresses *addresses, const union name_address *address)
+static bool is_preferred(const struct name_addresses *addresses, const union name_address *address)
 {
     struct ip_address plain;
-    return addresses->has_worked && ip_address_of_socket(&address->any, &plain, NULL) &&
-           ip_address_equal(&plain, &addresses->worked);
+    return addresses->has_preferred && ip_address_of_socket(&address->any, &plain, NULL) &&
+           ip_address_equal(&plain, &addresses->preferred);
 }
 
 void name_addresses_order(const struct name_addresses *addresses,
@@ -94,7 +94,7 @@ void name_addresses_order(const struct name_addresses *addresses,
         const union name_address *next =
             &addresses->at[(i + addresses->failures % addresses->count) % addresses->count];
         uint32_t place = i;
-        for (; place > 0 && has_worked(addresses, next); place--)
+        for (; place > 0 && is_preferred(addresses, next); place--)
             order[place] = order[place - 1];
         order[place] = next;
     }
@@ -102,8 +102,8 @@ void name_addresses_order(const struct name_addresses *addresses,
 
 void name_addresses_worked(struct name_addresses *addresses, const struct ip_address *address)
 {
-    addresses->has_worked = true;
-    addresses->worked = *address;
+    addresses->has_preferred = true;
+    addresses->preferred = *address;
     addresses->failures = 0;
 }
 
@@ -111,8 +111,43 @@ void name_addresses_worked(struct name_addresses *addresses, const struct ip_add
 void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected)
 {
     addresses->failures++;
-    if (connected != NULL && ip_address_equal(connected, &addresses->worked))
-        addresses->has_worked = false;
+    if (connected != NULL && ip_address_equal(connected, &addresses->preferred))
+        addresses->has_preferred = false;
+}
+
+/* Returns `count` if the name does not have this address. */
+static uint32_t index_of(const struct name_addresses *addresses, const struct ip_address *address)
+{
+    struct ip_address plain;
+    for (uint32_t i = 0; i < addresses->count; i++)
+        if (ip_address_of_socket(&addresses->at[i].any, &plain, NULL) &&
+            ip_address_equal(&plain, address))
+            return i;
+    return addresses->count;
+}
+
+void name_addresses_unreachable(struct name_addresses *addresses, const struct ip_address *address,
+                                uint64_t now_ms)
+{
+    uint32_t index = index_of(addresses, address);
+    if (index < addresses->count)
+        addresses->unreachable_until_ms[index] = now_ms + NAME_UNREACHABLE_MS;
+}
+
+void name_addresses_leave(struct name_addresses *addresses, const struct ip_address *address,
+                          uint64_t now_ms)
+{
+    if (addresses->has_preferred && !ip_address_equal(address, &addresses->preferred))
+        return;
+    uint32_t index = index_of(addresses, address);
+    for (uint32_t step = 1; step <= addresses->count; step++) {
+        uint32_t next = (index + step) % addresses->count;
+        if (addresses->unreachable_until_ms[next] <= now_ms) {
+            addresses->has_preferred =
+                ip_address_of_socket(&addresses->at[next].any, &addresses->preferred, NULL);
+            return;
+        }
+    }
 }
 
 /* ---- Names ---- */
@@ -135,6 +170,19 @@ static bool overlap(const struct name_addresses *a, const struct name_addresses 
     return false;
 }
 
+/* Name servers shuffle their answers, so what is known of an address moves with it. */
+static void replace_addresses(struct name_addresses *known, const struct name_addresses *answer)
+{
+    uint64_t until_ms[NAME_ADDRESSES] = {0};
+    for (uint32_t i = 0; i < answer->count; i++)
+        for (uint32_t k = 0; k < known->count; k++)
+            if (same_address(&answer->at[i], &known->at[k]))
+                until_ms[i] = known->unreachable_until_ms[k];
+    known->count = answer->count;
+    memcpy(known->at, answer->at, sizeof answer->at);
+    memcpy(known->unreachable_until_ms, until_ms, sizeof until_ms);
+}
+
 void name_answered(struct name *name, const struct name_addresses *addresses, uint64_t ttl_ms,
                    uint64_t now_ms)
 {
@@ -142,8 +190,7 @@ void name_answered(struct name *name, const struct name_addresses *addresses, ui
                         : ttl_ms > NAME_FRESH_MS_MAX ? NAME_FRESH_MS_MAX
                                                      : ttl_ms;
     name->addresses.moves += name->addresses.count > 0 && !overlap(&name->addresses, addresses);
-    name->addresses.count = addresses->count;
-    memcpy(name->addresses.at, addresses->at, sizeof addresses->at);
+    replace_addresses(&name->addresses, addresses);
     name->fresh_until_ms = addresses->count > 0 ? now_ms + fresh_ms : 0;
     name->usable_until_ms = addresses->count > 0 ? now_ms + NAME_STALE_MS : 0;
     name->unknown_until_ms = now_ms + NAME_UNKNOWN_MS;

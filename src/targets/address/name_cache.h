@@ -32,6 +32,7 @@ enum {
     NAME_RETRY_MS = 5000, /* Between lookups that no server answers. */
     /* How long a name without addresses need not be looked up by those who can do without them. */
     NAME_UNKNOWN_MS = 30 * 1000,
+    NAME_UNREACHABLE_MS = 60 * 1000, /* How long an address that did not connect gets no turn. */
 };
 
 union name_address {
@@ -44,18 +45,26 @@ struct name_addresses {
     uint32_t moves; /* How often all addresses of the name were replaced. */
     uint32_t count;
     union name_address at[NAME_ADDRESSES];
-    bool has_worked;
-    struct ip_address worked; /* The last one that took a request. */
-    uint32_t failures;        /* Of connections, since then. */
+    uint64_t unreachable_until_ms[NAME_ADDRESSES];
+    bool has_preferred;
+    struct ip_address preferred; /* The last one that took a request, or the next if that failed. */
+    uint32_t failures;           /* Of connections, since then. */
 };
 
-/* Writes the order in which to try them: the one that worked last, then the others. These take
+/* Writes the order in which to try them: the preferred one, then the others. These take
  * turns after failures, because each silent address halves the time that is left for the next. */
 void name_addresses_order(const struct name_addresses *addresses,
                           const union name_address *order[NAME_ADDRESSES]);
 void name_addresses_worked(struct name_addresses *addresses, const struct ip_address *address);
 /* Notes that no address took a request. `connected`: the one whose handshake failed, or NULL. */
 void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected);
+/* Notes that this address did not connect, although a later one did. */
+void name_addresses_unreachable(struct name_addresses *addresses, const struct ip_address *address,
+                                uint64_t now_ms);
+/* Prefers the next address to one whose request has failed, unless another is preferred already.
+ * Skips unreachable ones, or each refused message would cost the wait for a silent address. */
+void name_addresses_leave(struct name_addresses *addresses, const struct ip_address *address,
+                          uint64_t now_ms);
 
 struct name {
     char host[NAME_SIZE];

@@ -57,8 +57,17 @@ static int kept_descriptor(const struct http_exchange *exchange)
     return curl_loop_descriptor(&exchange->transfer);
 }
 
+/* No two requests share a connection, even over HTTP/2, so this cuts off no other. */
+static void forbid_reuse(struct http_exchange *exchange)
+{
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_FORBID_REUSE, 1L);
+}
+
 static void stop(struct http_exchange *exchange)
 {
+    /* Over HTTP/2, libcurl would keep the connection to a peer that hangs. */
+    if (exchange->in_loop && exchange->is_given_up)
+        forbid_reuse(exchange);
     if (exchange->in_loop)
         curl_loop_remove(&exchange->transfer);
     exchange->in_loop = false;
@@ -71,6 +80,7 @@ static const struct http_client curl_client = {.went_out = went_out,
                                                .status = status_of,
                                                .offered_session = offered_session,
                                                .kept_descriptor = kept_descriptor,
+                                               .forbid_reuse = forbid_reuse,
                                                .stop = stop};
 
 /* ---- Callbacks of libcurl ---- */
@@ -83,7 +93,7 @@ static bool is_refused_early(struct http_exchange *exchange)
     if (!exchange->http2 || status_of(exchange) < 300 || http_exchange_is_sent(exchange))
         return false;
     /* Part of the request may still be buffered for this connection. */
-    curl_easy_setopt(exchange->transfer.easy, CURLOPT_FORBID_REUSE, 1L);
+    forbid_reuse(exchange);
     return true;
 }
 

@@ -45,6 +45,11 @@ static int kept_descriptor(const struct http_exchange *exchange)
     return exchange->carried.kept_descriptor;
 }
 
+static void forbid_reuse(struct http_exchange *exchange)
+{
+    exchange->carried.idle_ms_max = 0;
+}
+
 static void stop(struct http_exchange *exchange)
 {
     carried_cancel(&exchange->carried);
@@ -57,6 +62,7 @@ static const struct http_client direct_client = {.went_out = went_out,
                                                  .status = status_of,
                                                  .offered_session = offered_session,
                                                  .kept_descriptor = kept_descriptor,
+                                                 .forbid_reuse = forbid_reuse,
                                                  .stop = stop};
 
 /* ---- Sending ---- */

@@ -236,16 +236,36 @@ static void note_addresses(const struct http_call *call)
                                            : resolver_addresses(call->resolver, call->resolved);
     if (addresses == NULL || exchange->not_sent)
         return;
-    if (exchange->began)
-        name_addresses_worked(addresses, &transfer->peer);
-    else
+    if (!exchange->began) {
         name_addresses_failed(addresses, transfer->has_peer ? &transfer->peer : NULL);
+        return;
+    }
+    name_addresses_worked(addresses, &transfer->peer);
+    for (uint32_t i = 0;
+         i < exchange->tried_count && !ip_address_equal(&exchange->tried[i], &transfer->peer); i++)
+        name_addresses_unreachable(addresses, &exchange->tried[i], clock_ms());
+}
+
+/* Gives the target's next address its turn, if this one has taken the request and failed. Behind a
+ * proxy, the proxy chooses the address. */
+static void leave_failing_address(const struct http_call *call)
+{
+    const struct http_exchange *exchange = &call->exchange;
+    uint16_t status = exchange->attempt.status;
+    bool has_failed = exchange->began && !exchange->stale && !exchange->not_sent &&
+                      (status == 0 || http_exchange_blames_peer(exchange, status));
+    if (!has_failed || !call->needs_lookup || exchange->proxy != NULL)
+        return;
+    struct name_addresses *addresses = resolver_addresses(call->resolver, call->endpoint.host);
+    if (addresses != NULL)
+        name_addresses_leave(addresses, &exchange->transfer.peer, clock_ms());
 }
 
 static void on_ended(struct http_exchange *exchange)
 {
     struct http_call *call = container_of(exchange, struct http_call, exchange);
     note_addresses(call);
+    leave_failing_address(call);
     call->done(call);
 }
 

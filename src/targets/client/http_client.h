@@ -25,6 +25,8 @@ struct http_client {
     bool (*offered_session)(const struct http_exchange *exchange);
     /* Returns the socket that stays open after the response, or -1. */
     int (*kept_descriptor)(const struct http_exchange *exchange);
+    /* Makes its connection close when the request has ended. */
+    void (*forbid_reuse)(struct http_exchange *exchange);
     /* Takes the request off its connection, if it is on one. */
     void (*stop)(struct http_exchange *exchange);
 };

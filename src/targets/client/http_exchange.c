@@ -66,7 +66,8 @@ size_t http_exchange_on_header(char *bytes, size_t size, size_t count, void *arg
     exchange->headers_seen += length;
     if (exchange->headers_seen > BOUND_RESPONSE_READ)
         return 0;
-    if (exchange->client->status(exchange) >= (exchange->shows_success ? 200 : 300))
+    long status = exchange->client->status(exchange);
+    if (status >= (exchange->shows_success ? 200 : 300))
         keep_header(exchange, line);
     if (slice_take_prefix(&line, "retry-after:") && line.length <= sizeof exchange->retry_after) {
         memcpy(exchange->retry_after, line.data, line.length);
@@ -75,6 +76,9 @@ size_t http_exchange_on_header(char *bytes, size_t size, size_t count, void *arg
         exchange->transfer.idle_ms_max = keep_alive_ms(line);
         exchange->carried.idle_ms_max = exchange->transfer.idle_ms_max;
     }
+    exchange->leaves = exchange->closes_on_failure && http_exchange_blames_peer(exchange, status);
+    if (exchange->leaves)
+        exchange->client->forbid_reuse(exchange);
     return length;
 }
 
@@ -140,6 +144,7 @@ static void reset_state(struct http_exchange *exchange)
     exchange->state = EXCHANGE_RUNNING;
     exchange->began = false;
     exchange->reused = false;
+    exchange->leaves = false;
     exchange->not_sent = false;
     exchange->reached = false;
     exchange->refused = NULL;

@@ -71,6 +71,7 @@ struct http_exchange {
     bool url_is_customers;
     bool fresh;                         /* Use a new connection. */
     bool closes;                        /* Close the connection after the response. */
+    bool closes_on_failure;             /* The same, if the status blames the peer. */
     struct handshake_share *handshakes; /* NULL: they are not limited. */
     /* Sending it twice does no harm, so its connection is kept as long as any. */
     bool repeats_safely;
@@ -92,6 +93,7 @@ struct http_exchange {
                     * answered 408 on it. */
     bool not_sent; /* allows() returned false. */
     bool reused;   /* Its connection had served other requests. */
+    bool leaves;   /* Its connection ends because of `closes_on_failure`. */
     /* After a response: the socket that stays open, which its pool owns; or -1. */
     int kept_descriptor;
     struct progress progress; /* Of a request that went out. */
@@ -186,6 +188,8 @@ void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class
 bool http_exchange_is_sent(const struct http_exchange *exchange);
 /* Returns whether the response's body was longer than it may be. */
 bool http_exchange_is_long(const struct http_exchange *exchange);
+/* Returns whether another pod or address may do better than the one that gave this status. */
+bool http_exchange_blames_peer(const struct http_exchange *exchange, long status);
 
 /* Cancels the request if it is in flight. */
 void http_exchange_cancel(struct http_exchange *exchange);

@@ -11,12 +11,16 @@
 #include <poll.h>
 #include <stdlib.h>
 
+enum { STAY_MS = 1000 };
+
 struct entry {
     uint32_t publisher_id;
     uint32_t requests;
     TAILQ_ENTRY(entry) unused_link; /* If it has no requests. */
     struct handshake_share handshakes;
     struct reuse reuse;
+    uint64_t stays_until_ms; /* Requests that begin before keep their connections if they fail. */
+    bool has_left;           /* No request has begun since a failure closed a connection. */
     /* The probe's socket belongs to a pool, which may close it at any time. */
     struct timer probe;
     int probe_descriptor;
@@ -88,7 +92,10 @@ void publisher_connections_prepare(struct publisher_connections *all, uint32_t p
         TAILQ_REMOVE(&all->unused, entry, unused_link);
     entry->requests++;
     exchange->handshakes = &entry->handshakes;
-    exchange->fresh |= entry->reuse.is_off;
+    /* Other idle connections may lead to the peer that was left. */
+    exchange->fresh |= entry->reuse.is_off || entry->has_left;
+    entry->has_left = false;
+    exchange->closes_on_failure = entry->stays_until_ms <= clock_ms();
     exchange->closes = entry->reuse.is_off && !reuse_wants_probe(&entry->reuse, clock_ms());
 }
 
@@ -96,6 +103,10 @@ void publisher_connections_learn(struct publisher_connections *all, uint32_t pub
                                  const struct http_exchange *exchange)
 {
     struct entry *entry = table_get(&all->entries, publisher_id);
+    if (exchange->leaves) {
+        entry->stays_until_ms = clock_ms() + STAY_MS;
+        entry->has_left = true;
+    }
     if (exchange->stale) {
         /* A stall or a 408 is not a silent close. */
         if (exchange->attempt.class == ATTEMPT_PROTOCOL)

@@ -1,6 +1,10 @@
 /* publisher_connections.h - what is remembered of each publisher's connections: whether they can be
  * reused (reuse.h), and what their handshakes have cost (handshake_share.h). At a bound, the
  * publisher that has sent nothing for the longest is forgotten.
+ *
+ * A failure that may be the peer's closes its connection, because a pod that has left its Service
+ * keeps those that are open. Requests that begin within the next second keep theirs: otherwise a
+ * target that refuses many messages would cost a handshake for each.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PUBLISHER_CONNECTIONS_H
 #define POSTOFFICE_TARGETS_PUBLISHER_CONNECTIONS_H
@@ -14,7 +18,7 @@ struct publisher_connections *publisher_connections_new(uv_loop_t *loop);
 void publisher_connections_close(struct publisher_connections *all, void (*closed)(void *context),
                                  void *context);
 
-/* Sets `handshakes` and `closes` of a request that is about to begin, and may set `fresh`. */
+/* Sets `handshakes`, `closes` and `closes_on_failure` of a request that is about to begin, and may set `fresh`. */
 void publisher_connections_prepare(struct publisher_connections *all, uint32_t publisher_id,
                                    struct http_exchange *exchange);
 /* Learns from a prepared request that has just ended. */

@@ -156,6 +156,55 @@ static void test_names_without_addresses(void **state)
     name_cache_close(&cache);
 }
 
+static struct ip_address first_of(const struct name_addresses *addresses)
+{
+    const union name_address *order[NAME_ADDRESSES];
+    struct ip_address first;
+    name_addresses_order(addresses, order);
+    assert_true(ip_address_of_socket(&order[0]->any, &first, NULL));
+    return first;
+}
+
+/* Returns a bit for each address that comes first in a round of failures. */
+static uint32_t fail_a_round(struct name_addresses *addresses, uint64_t now_ms)
+{
+    uint32_t turns = 0;
+    for (uint32_t i = 0; i < addresses->count; i++) {
+        struct ip_address failed = first_of(addresses);
+        /* Requests that fail together use up one turn. */
+        name_addresses_leave(addresses, &failed, now_ms);
+        name_addresses_leave(addresses, &failed, now_ms);
+        turns |= 1u << first_of(addresses).bytes[15];
+    }
+    return turns;
+}
+
+static void check_turns(uint32_t count, uint32_t reachable)
+{
+    struct name name = {.addresses.count = count};
+    struct name_addresses reversed = {.count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        char text[32];
+        struct ip_address address;
+        snprintf(text, sizeof text, "192.0.2.%u", i);
+        assert_true(ip_address_parse(text, &address));
+        name.addresses.at[i] = reversed.at[count - 1 - i] = one(text).at[0];
+        if ((reachable & 1u << i) == 0)
+            name_addresses_unreachable(&name.addresses, &address, 0);
+    }
+    name_answered(&name, &reversed, 5000, 1);
+    assert_int_equal(fail_a_round(&name.addresses, NAME_UNREACHABLE_MS - 1), reachable);
+    assert_int_equal(fail_a_round(&name.addresses, NAME_UNREACHABLE_MS), (1u << count) - 1);
+}
+
+static void test_failures_give_each_reachable_address_its_turn(void **state)
+{
+    (void)state;
+    for (uint32_t count = 1; count <= NAME_ADDRESSES; count++)
+        for (uint32_t reachable = 1; reachable < 1u << count; reachable++)
+            check_turns(count, reachable);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_drops_the_least_recently_used),
         cmocka_unit_test(test_invalid_names),
         cmocka_unit_test(test_names_without_addresses),
+        cmocka_unit_test(test_failures_give_each_reachable_address_its_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
