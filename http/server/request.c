@@ -174,6 +174,19 @@ static const char *not_found_detail(struct request *request, const struct proble
     return (const char *)kept.data;
 }
 
+/* Returns whether the client should retry at another node. Behind a load balancer, only a new
+ * connection leads there. A node that is merely busy keeps its clients: handshakes add to its load. */
+static bool sends_elsewhere(const struct request *request, const struct problem *problem)
+{
+    const struct backend *backend = request_backend(request);
+    if (problem->status != 503 || strcmp(problem->code, "unavailable") != 0 ||
+        request->server->state != SERVER_OPEN)
+        return false;
+    struct backend_status status = {0};
+    backend->status(backend->context, &status);
+    return !status.ready || status.leader_id == 0;
+}
+
 void request_fail(struct request *request, const struct problem *problem)
 {
     static const struct problem doubt = {
@@ -181,6 +194,7 @@ void request_fail(struct request *request, const struct problem *problem)
         .code = "unknown_outcome",
         .detail =
             "The leader failed and no other took over in time: the request may have been stored."};
+    request->closes = problem->close || sends_elsewhere(request, problem);
     if (request->is_in_doubt && problem->status == 503)
         problem = &doubt;
     struct problem told = *problem;
@@ -190,7 +204,6 @@ void request_fail(struct request *request, const struct problem *problem)
     problem_write(&told, request->path, request->id, &request->answer);
     if (problem->retry_after != 0)
         request_header_number(request, "retry-after", problem->retry_after);
-    request->closes = problem->close;
     request_send(request, problem->status, PROBLEM_TYPE);
 }
 

@@ -197,6 +197,28 @@ static void test_idempotency_problems(void **state)
     headers = "";
 }
 
+static void test_only_a_node_that_is_cut_off_closes_after_a_refusal(void **state)
+{
+    (void)state;
+    static const struct {
+        int code, status;
+        uint32_t leader_id;
+        bool ready, closes;
+    } cases[] = {
+        {ERR_UNAVAILABLE, 503, 0, true, true},
+        {ERR_UNAVAILABLE, 503, 1, false, true},
+        {ERR_UNAVAILABLE, 503, 1, true, false},
+        {ERR_BUSY, 429, 0, false, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        house.fake.code = cases[i].code;
+        house.fake.status.leader_id = cases[i].leader_id;
+        house.fake.status.ready = cases[i].ready;
+        expect("POST", "/api/messages", MESSAGE, cases[i].status);
+        assert_int_equal(strcasestr(last, "\r\nconnection: close\r\n") != NULL, cases[i].closes);
+    }
+}
+
 static void test_statuses_of_publishing(void **state)
 {
     (void)state;
@@ -781,6 +803,7 @@ int main(void)
         TEST(test_publishing_once),
         TEST(test_idempotency_problems),
         TEST(test_statuses_of_publishing),
+        TEST(test_only_a_node_that_is_cut_off_closes_after_a_refusal),
         TEST(test_topics),
         TEST(test_lists_have_pages),
         TEST(test_publishers),
