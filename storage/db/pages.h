@@ -21,7 +21,7 @@ struct page_map {
     unsigned names; /* LMDB's handle of the list of databases. */
 };
 
-/* Sets `start` from any key that a read transaction has returned. */
+/* Sets `start` from the name of the first database, as a read transaction has returned it. */
 void page_map_locate(struct page_map *map, const void *key);
 /* Returns false if this key lies in a leaf that belongs elsewhere in the file. */
 bool page_map_is_in_place(const struct page_map *map, const void *key);

@@ -7,9 +7,13 @@
 #include "storage/db/record.h"
 
 #include <fcntl.h>
+#include <lmdb.h>
+#include <stdio.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 enum { RECORDS = 4000, PAGE = 4096, PAGES = 1 << 16, COMMIT_EVERY = 100, LARGE = 50 * PAGE };
+enum { LARGER_PAGE = 4 * PAGE };
 
 static const struct {
     enum database database;
@@ -21,6 +25,7 @@ static char directory[64];
 static struct environment *environment;
 static uint64_t random_state;
 static bool warm;
+static bool has_larger_pages;
 static long faults;
 static struct {
     bool asked[PAGES];
@@ -58,12 +63,34 @@ static void put(struct transaction *transaction, enum database database, uint64_
         record_put(transaction, database, key_slice(&key), slice_of(zeros, bytes), NULL), 0);
 }
 
+/* Creates the empty file of another machine: two meta pages, which state their size. */
+static void create_with_larger_pages(void)
+{
+    enum { SIZE_OFFSET = 40 };
+    static uint32_t pages[2][LARGER_PAGE / 4];
+    char path[96];
+    MDB_env *env;
+    assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_open(env, directory, 0, 0600), 0);
+    mdb_env_close(env);
+    snprintf(path, sizeof path, "%s/data.mdb", directory);
+    int file = open(path, O_RDWR | O_CLOEXEC);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(read(file, pages[i], PAGE), PAGE);
+        pages[i][SIZE_OFFSET / 4] = LARGER_PAGE;
+    }
+    assert_int_equal(pwrite(file, pages, sizeof pages, 0), sizeof pages);
+    close(file);
+}
+
 static void open_empty(void)
 {
     const struct environment_options options = {
         .map_bytes = (uint64_t)PAGES * PAGE, .end = DATABASE_COUNT, .unsynced = true};
     random_state = random_seed(20261231);
     fixture_make_directory(directory);
+    if (has_larger_pages)
+        create_with_larger_pages();
     assert_int_equal(environment_open(directory, &options, &environment, NULL), 0);
 }
 
@@ -273,6 +300,39 @@ static void test_a_scan_of_distant_messages_requests_nothing(void **state)
     assert_int_equal(disk.asked_count, 0);
 }
 
+static void test_a_scan_of_larger_pages_seldom_waits(void **state)
+{
+    (void)state;
+    scan(DATABASE_MESSAGE, true, 1);
+    assert_true(disk.read_count > RECORDS / 5);
+    assert_in_range(disk.waits, 0, disk.read_count / 10);
+}
+
+/* The kernel aligns a map only to its own pages. */
+static void test_a_map_of_larger_pages_is_located_at_any_alignment(void **state)
+{
+    static _Alignas(PAGE) uint8_t memory[2 * LARGER_PAGE];
+    struct transaction transaction;
+    MDB_cursor *cursor;
+    MDB_val name;
+    (void)state;
+    begin(&transaction, false);
+    struct page_map map = *transaction.map;
+    assert_int_equal(map.page_bytes, LARGER_PAGE);
+    assert_int_equal(mdb_cursor_open(transaction.txn, map.names, &cursor), 0);
+    assert_int_equal(mdb_cursor_get(cursor, &name, &(MDB_val){0}, MDB_FIRST), 0);
+    size_t in_file = (uintptr_t)name.mv_data - map.start;
+    size_t in_page = in_file % LARGER_PAGE;
+    for (uint8_t *page = memory; page < memory + LARGER_PAGE; page += PAGE) {
+        assert_int_equal(pread(map.file, page, LARGER_PAGE, (off_t)(in_file - in_page)),
+                         LARGER_PAGE);
+        page_map_locate(&map, page + in_page);
+        assert_int_equal(map.start + in_file, (uintptr_t)(page + in_page));
+    }
+    mdb_cursor_close(cursor);
+    transaction_abort(&transaction);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -290,6 +350,12 @@ int main(void)
         cmocka_unit_test(test_a_scan_of_one_topic_among_many_seldom_waits),
         cmocka_unit_test(test_a_scan_of_distant_messages_requests_nothing),
     };
+    const struct CMUnitTest larger[] = {
+        cmocka_unit_test(test_a_scan_of_larger_pages_seldom_waits),
+        cmocka_unit_test(test_a_map_of_larger_pages_is_located_at_any_alignment),
+    };
     int failed = cmocka_run_group_tests(tests, fill, remove_all);
-    return failed + cmocka_run_group_tests(in_order, fill_in_order, remove_all);
+    failed += cmocka_run_group_tests(in_order, fill_in_order, remove_all);
+    has_larger_pages = true;
+    return failed + cmocka_run_group_tests(larger, fill, remove_all);
 }
