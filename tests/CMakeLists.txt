@@ -78,6 +78,7 @@ unit_tests(leader leader storage_tests)
 unit_tests(origin origin)
 unit_tests(api api)
 unit_tests(datadir datadir)
+unit_tests(join join)
 unit_tests(offline offline storage_tests)
 foreach(call rename unlink remove mkdir fsync renameat store_commit store_sync
         disk_write)

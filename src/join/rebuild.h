@@ -29,7 +29,7 @@ struct rebuild_parts {
     const struct session_keys *keys; /* For the API at that URL. */
     bool rejoin; /* A node that was removed before this start joins again, empty. */
     /* The node was removed. Returns whether it has given up its state in order to join again:
-     * because that is damaged, or because of `rejoin`. */
+     * because that is damaged, or because `rejoin` asks for it. */
     bool (*removed)(void *context, bool rejoin);
     /* The process has to stop and start again. Called once. */
     void (*restart)(void *context);
