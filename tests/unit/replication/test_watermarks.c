@@ -200,13 +200,13 @@ static void test_the_map_fits_the_address_space(void **state)
         skip();
     getrlimit(RLIMIT_AS, &before);
     struct rlimit limit = before;
-    limit.rlim_cur = 200 * GIB;
+    limit.rlim_cur = 512 * GIB; /* 39 bits, as on a Raspberry Pi 4. */
     if (setrlimit(RLIMIT_AS, &limit) != 0)
         skip();
-    int half = watermarks_find_map(64 * GIB, &bytes, &error);
-    int none = watermarks_find_map(256 * GIB, &bytes, &error);
+    int twice = watermarks_find_map(64 * GIB, &bytes, &error);
+    int none = watermarks_find_map(512 * GIB, &bytes, &error);
     setrlimit(RLIMIT_AS, &before);
-    assert_int_equal(half, 0);
+    assert_int_equal(twice, 0);
     assert_int_equal(bytes, 128 * GIB);
     assert_int_equal(none, ERR_NO_MEMORY);
     assert_non_null(strstr(error.text, "--max-store-bytes"));
