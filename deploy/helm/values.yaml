@@ -26,7 +26,7 @@ storage:
 # Such as 1h. When a volume is nearly full, the oldest delivered messages are then removed early, but
 # none younger than this. Empty: all are kept for their retention, and new messages are refused.
 # With several replicas, also set POSTOFFICE_MAX_STORE_BYTES in extraEnv to 40 % of a volume, so that a
-# member that was down for long has space to copy the leader's store.
+# member that was down for long can copy the leader's store without giving up its own.
 retentionMin: ""
 
 resources:

@@ -412,6 +412,13 @@ def test_openshift_and_meshes_get_their_way(tmp_path):
     assert ("NetworkPolicy", "postoffice") not in objects
 
 
+def test_the_notes_advise_a_store_limit_with_early_retention():
+    early = "--set=retentionMin=1h"
+    limit = "--set=extraEnv[0].name=POSTOFFICE_MAX_STORE_BYTES,extraEnv[0].value=8GiB"
+    assert "40 %" in notes(early)
+    assert "40 %" not in notes() + notes(early, limit) + notes(early, "--set=replicas=1")
+
+
 def test_the_notes_name_what_is_missing():
     assert "create secret generic events " in notes() and "set image.repository" in notes()
     told = notes("--set=image.repository=registry.example/po,monitoring.enabled=true")
