@@ -447,8 +447,8 @@ struct answer client_end(struct client *client, CURLcode code)
     curl_easy_getinfo(client->easy, CURLINFO_RETRY_AFTER, &wait_seconds);
     answer.retry_after_ms = (uint64_t)wait_seconds * 1000;
     struct curl_header *warning;
-    if (answer.status == 204 && curl_easy_header(client->easy, "postoffice-warning", 0,
-                                                 CURLH_HEADER, -1, &warning) == CURLHE_OK)
+    if (answer.status / 100 == 2 && curl_easy_header(client->easy, "postoffice-warning", 0,
+                                                     CURLH_HEADER, -1, &warning) == CURLHE_OK)
         answer.warning = warning->value;
     answer.body = encoder_slice(&client->body);
     if (!client->is_raw || answer.status != 200)
@@ -484,6 +484,25 @@ struct answer client_call(struct client *client, const struct client_request *re
         answer = client_end(client, curl_easy_perform(client_begin(client, request)));
     while (client_tries_next(client, &answer));
     return answer;
+}
+
+void client_prefer_without_warning(struct client *client, const char *path)
+{
+    const struct client_request request = {.method = "GET", .path = path, .any_body = true};
+    size_t fallback = SIZE_MAX;
+    if (!client_has_choice(client))
+        return;
+    for (preferred = 0; preferred < client->node_count; preferred++) {
+        CURL *easy = client_begin(client, &request);
+        curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+        struct answer answer = client_end(client, curl_easy_perform(easy));
+        curl_easy_setopt(easy, CURLOPT_NOBODY, 0L);
+        if (answer.status == 200 && answer.warning == NULL)
+            return;
+        if (answer.status == 200 && fallback == SIZE_MAX)
+            fallback = preferred;
+    }
+    preferred = fallback == SIZE_MAX ? 0 : fallback;
 }
 
 struct answer client_stream(struct client *client, const char *path, client_part *part,

@@ -52,7 +52,7 @@ struct answer {
     const json_t *json;      /* The parsed body; NULL: it is not JSON. */
     const char *error_text;  /* The text for `failure`. */
     uint64_t retry_after_ms; /* From Retry-After; 0: none. */
-    const char *warning;     /* That of an answer without a body; NULL: none. */
+    const char *warning;     /* The header postoffice-warning; NULL: none. */
 };
 
 struct client_request {
@@ -77,6 +77,10 @@ struct answer client_post(struct client *client, const char *path, const json_t 
 typedef bool client_row(void *context, const json_t *row);
 bool client_each_row(struct client *client, const struct invocation *invocation, const char *path,
                      client_row *visit, void *context);
+
+/* Chooses the node for the next request: the first that answers a HEAD of this path with 200 and no
+ * warning, or else the first with 200. */
+void client_prefer_without_warning(struct client *client, const char *path);
 
 /* Receives a part of a streamed answer. Returning false aborts the request. */
 typedef bool client_part(void *context, struct slice bytes);

@@ -75,11 +75,13 @@ static int run(struct invocation *invocation)
     int rc = copy_loader_new(NULL, 0, &download.loader, error);
     if (rc == 0)
         rc = output_file_open(path, &download.file, error);
-    if (rc == 0)
+    if (rc == 0) {
+        client_prefer_without_warning(client, "/api/backup");
         answer = client_stream(client,
                                flag_given(invocation, "incomplete") ? "/api/backup?incomplete=true"
                                                                     : "/api/backup",
                                take, &download);
+    }
     progress_meter_clear(&download.meter);
     int status = STATUS_FAILED;
     if (error->code != 0)
@@ -95,6 +97,9 @@ static int run(struct invocation *invocation)
                         "  If the store of a single node is damaged, --incomplete saves the rest.");
     else
         client_report(client, invocation, &answer);
+    if (status == STATUS_DONE && answer.warning != NULL)
+        fprintf(stderr, "postoffice: warning: %s knows no leader, so the backup may be old.\n",
+                client_url(client));
     output_file_close(&download.file);
     copy_loader_free(download.loader);
     client_free(client);
