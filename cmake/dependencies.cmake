@@ -19,7 +19,9 @@ function(need name module least beyond reason)
 endfunction()
 
 need(UV libuv 1.43 2 "1.43 or a later 1.x is needed")
-need(LMDB lmdb 0.9.24 1 "0.9.24 or a later 0.9.x is needed, since 1.0 cannot read the files of 0.9")
+# As in storage/db/lmdb_version.c.
+need(LMDB lmdb 0.9.24 0.9.90
+    "0.9.24 or a later 0.9.x is needed, since 1.0 cannot read the files of 0.9")
 need(XXHASH libxxhash 0.8 "" "the checksums on disk are XXH3, which 0.8 made final")
 need(CURL libcurl 7.87 "" "options of 7.87 limit what a request may reach")
 need(CARES libcares 1.18 "" "1.18 or later is needed")

@@ -8,6 +8,7 @@
 #include "long_start.h"
 #include "map_fault.h"
 #include "node_internal.h"
+#include "storage/db/lmdb_version.h"
 #include "target_policy.h"
 #include "target_proxy_setting.h"
 
@@ -200,7 +201,9 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     node->settings = settings;
     *ret_again = false;
     signal(SIGPIPE, SIG_IGN);
-    int rc = descriptors_raise_limit(settings->http_threads, error);
+    int rc = lmdb_version_check(error);
+    if (rc == 0)
+        rc = descriptors_raise_limit(settings->http_threads, error);
     if (rc != 0)
         return rc;
     uv_loop_init(&node->loop);

@@ -7,6 +7,7 @@
 #include "src/offline/offline_store.h"
 #include "src/offline/old_log.h"
 #include "storage/copy/copy.h"
+#include "storage/db/lmdb_version.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -167,7 +168,9 @@ int compact_data_dir(const char *path, struct compaction *ret, struct error *err
 {
     struct data_dir dir = {0};
     *ret = (struct compaction){0};
-    int rc = data_dir_open_existing(path, &dir, error);
+    int rc = lmdb_version_check(error);
+    if (rc == 0)
+        rc = data_dir_open_existing(path, &dir, error);
     if (rc != 0)
         return rc;
     data_dir_begin_as_owner(&dir);

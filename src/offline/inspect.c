@@ -4,6 +4,7 @@
 #include "offline_store.h"
 #include "old_log.h"
 #include "src/datadir/address_file.h"
+#include "storage/db/lmdb_version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -110,7 +111,9 @@ int inspect_data_dir(const char *path, struct inspection *ret, struct error *err
 {
     struct data_dir dir = {0};
     *ret = (struct inspection){0};
-    int rc = data_dir_open_existing(path, &dir, error);
+    int rc = lmdb_version_check(error);
+    if (rc == 0)
+        rc = data_dir_open_existing(path, &dir, error);
     if (rc != 0)
         return rc;
     ret->replaced =

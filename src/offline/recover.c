@@ -10,6 +10,7 @@
 #include "src/offline/offline_store.h"
 #include "src/offline/old_log.h"
 #include "storage/apply/restore.h"
+#include "storage/db/lmdb_version.h"
 
 #include <inttypes.h>
 #include <raft.h>
@@ -115,7 +116,9 @@ int recover_prepare(const char *data_dir, uint32_t node_id, struct recover_plan 
     *ret = (struct recover_plan){0};
     if (access(data_dir, F_OK) != 0)
         return error_set(error, ERR_NOT_FOUND, "%s does not exist", data_dir);
-    int rc = data_dir_open(data_dir, &ret->dir, error);
+    int rc = lmdb_version_check(error);
+    if (rc == 0)
+        rc = data_dir_open(data_dir, &ret->dir, error);
     if (rc == 0)
         rc = install_finish(&ret->dir, error);
     if (rc == 0)

@@ -7,6 +7,7 @@
 #include "src/datadir/install.h"
 #include "src/datadir/members_file.h"
 #include "src/offline/offline_store.h"
+#include "storage/db/lmdb_version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -192,7 +193,9 @@ int restore_backup(const struct restore_options *options, struct restore_summary
     struct data_dir dir = {0};
     struct source source = {.file = -1};
     *ret_summary = (struct restore_summary){0};
-    int rc = check_unused(options->data_dir, error);
+    int rc = lmdb_version_check(error);
+    if (rc == 0)
+        rc = check_unused(options->data_dir, error);
     if (rc == 0)
         rc = open_source(options->file, &source, error);
     if (rc == 0 && !source.is_pipe)
