@@ -9,12 +9,11 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
-                   uint32_t replay_id, uint32_t budget_from, uint64_t now_ms)
+static uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
+                          uint64_t now_ms)
 {
     uint32_t seconds = pipeline->options.expire_after_seconds;
-    if (seconds == 0 || replay_id != 0 || budget_from > 0 ||
-        !restrictions_trust_clock(pipeline->restrictions, now_ms))
+    if (seconds == 0 || !restrictions_trust_clock(pipeline->restrictions, now_ms))
         return UINT64_MAX;
     const struct clock_leaps *leaps = pipeline->restrictions->leaps;
     uint64_t since_ms = message_since_ms(&shared->message);
@@ -22,12 +21,20 @@ uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message 
            (uint64_t)seconds * 1000u;
 }
 
+uint64_t expiry_of_slot(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
+{
+    return delivery_can_expire(slot->replay_id, slot->budget_from, slot->ordered)
+               ? expiry_of(pipeline, slot->shared, now_ms)
+               : UINT64_MAX;
+}
+
 static uint64_t expiry_of_prefetched(const struct pipeline *pipeline,
                                      const struct prefetched *message, uint64_t now_ms)
 {
-    return message->shared == NULL ? UINT64_MAX
-                                   : expiry_of(pipeline, message->shared, message->replay_id,
-                                               message->budget_from, now_ms);
+    if (message->shared == NULL ||
+        !delivery_can_expire(message->replay_id, message->budget_from, message->ordered))
+        return UINT64_MAX;
+    return expiry_of(pipeline, message->shared, now_ms);
 }
 
 bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
@@ -71,7 +78,7 @@ void expiry_note_retry(struct pipeline *pipeline, uint64_t position, uint64_t at
 static uint64_t look_ms(const struct pipeline *pipeline, const struct shared_message *shared,
                         uint64_t now_ms)
 {
-    uint64_t at_ms = shared == NULL ? 0 : expiry_of(pipeline, shared, 0, 0, now_ms);
+    uint64_t at_ms = shared == NULL ? 0 : expiry_of(pipeline, shared, now_ms);
     if (at_ms <= now_ms || at_ms == UINT64_MAX)
         return 0;
     return MAX(at_ms, now_ms + SWEEP_MS_MIN);
@@ -79,7 +86,7 @@ static uint64_t look_ms(const struct pipeline *pipeline, const struct shared_mes
 
 void expiry_note_slot(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
-    if (slot->replay_id == 0 && slot->budget_from == 0)
+    if (delivery_can_expire(slot->replay_id, slot->budget_from, slot->ordered))
         expiry_note_retry(pipeline, slot->position, look_ms(pipeline, slot->shared, now_ms));
 }
 

@@ -338,8 +338,7 @@ void pipeline_settle_repeats(struct pipeline *pipeline, bool all, uint64_t now_m
 
 /* Returns when a message expires, or UINT64_MAX. Those that a user has retried or replayed do not,
  * and with a wrong clock none does. */
-uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
-                   uint32_t replay_id, uint32_t budget_from, uint64_t now_ms);
+uint64_t expiry_of_slot(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms);
 bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
                     uint64_t now_ms);
 /* Returns how many expired messages one command may open, up to `most`. */

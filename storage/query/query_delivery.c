@@ -158,7 +158,7 @@ static bool is_excluded(const struct delivery_row *row, const struct due_range *
 {
     const struct attempt_history *history = &row->history;
     if (range->by_age)
-        return is_sent_by_user(row);
+        return !delivery_can_expire(row->replay_id, row->budget_from, row->ordered);
     if (history->count == 0)
         return false;
     uint64_t tried_ms = history->attempts[history->count - 1].started_ms;

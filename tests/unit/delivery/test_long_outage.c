@@ -14,17 +14,24 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS };
 
 static struct timed_receiver receiver;
 
-static uint32_t abandoned(struct world *world, uint32_t expire_after_seconds)
+static uint32_t abandoned_in_order(struct world *world, uint32_t expire_after_seconds,
+                                   enum ordering ordering)
 {
     struct publisher_options options;
     publisher_options_init(&options);
     options.expire_after_seconds = expire_after_seconds;
+    options.ordering = ordering;
     uint32_t id = world_publisher_with(world, TOPIC, &options);
     receiver = (struct timed_receiver){
         .line_ms = 2, .timeout_ms = MINUTE_MS, .rejection = 404, .is_down = true};
     world->steady = true;
     world->timed[id] = &receiver;
     return id;
+}
+
+static uint32_t abandoned(struct world *world, uint32_t expire_after_seconds)
+{
+    return abandoned_in_order(world, expire_after_seconds, ORDERING_NONE);
 }
 
 static void test_probes_force_no_commit(void **state)
@@ -105,6 +112,36 @@ static void test_messages_expire_on_time_during_an_outage(void **state)
     }
 }
 
+/* Whatever the order, the status, the leader and the moment of the retry. */
+static void test_a_manual_retry_keeps_no_other_message_from_expiring(void **state)
+{
+    enum { LIMIT = 20, COUNT = 60 };
+    static const uint16_t statuses[] = {404, 500, 502};
+    (void)state;
+    for (uint32_t seed = 1; seed <= 24; seed++) {
+        struct world world;
+        world_open(&world, seed);
+        world_topic(&world);
+        uint32_t id = abandoned_in_order(&world, LIMIT, seed % 2 ? ORDERING_KEY : ORDERING_STRICT);
+        receiver.rejection = statuses[seed % 3];
+        world_publish_keyed(&world, TOPIC, COUNT);
+        world_run_for(&world, SECOND_MS + world_random(&world, (LIMIT - 2) * SECOND_MS));
+        world_decide(&world, COMMAND_RETRY, id, 1);
+        world_run_for(&world, SECOND_MS);
+        if (world_random(&world, 3) == 0)
+            world_crash(&world);
+        world_run_for(&world, 2 * LIMIT * SECOND_MS);
+        bool had_place = seed % 2 == 0 || world.messages[1].key != 0;
+        assert_int_equal(world_counts(&world, id).dead, had_place ? COUNT : COUNT - 1);
+        /* A dead letter has lost its place, so its retry has no limit. */
+        receiver.is_down = false;
+        world_decide(&world, COMMAND_RETRY, id, 1);
+        world_run_for(&world, MINUTE_MS);
+        assert_int_equal(world_counts(&world, id).delivered, 1);
+        world_close(&world);
+    }
+}
+
 static void test_probes_go_on_after_the_clock_is_set_back(void **state)
 {
     struct world *world = *state;
@@ -169,6 +206,7 @@ int main(void)
         WORLD_TEST(test_a_pass_through_the_backlog_seldom_forces_a_commit, 2),
         WORLD_TEST(test_a_pass_keeps_few_large_messages_in_memory, 5),
         cmocka_unit_test(test_messages_expire_on_time_during_an_outage),
+        cmocka_unit_test(test_a_manual_retry_keeps_no_other_message_from_expiring),
         WORLD_TEST(test_probes_go_on_after_the_clock_is_set_back, 3),
         cmocka_unit_test(test_on_a_full_store_a_failing_publisher_sends_two_requests_a_minute),
         WORLD_TEST(test_on_a_full_store_a_limit_and_a_few_bad_messages_are_no_failing, 4),
