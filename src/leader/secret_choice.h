@@ -1,7 +1,7 @@
 /* secret_choice.h - chooses the secret for a webhook that came in with its inbox's replaced one,
  * while both are accepted. A receiver gets the one that it took last, and at first the old one.
- * A message that was refused gets the other one next. So do new messages, if its first refusal was
- * 401 or 403, or if five messages in a row were refused.
+ * A message that was refused gets the other one next, unless another has succeeded since. So do
+ * new messages, if its first refusal was 401 or 403, or if five messages in a row were refused.
  * The number of an attempt would not do: it stands still while the circuit is open.
  *
  * All is in the leader's memory. No I/O. Thread: the loop. */

@@ -10,11 +10,13 @@
 #include <cmocka.h>
 
 /* Returns whether it is taken by a receiver with this secret; INBOX_SECRET_ANY: it always fails. */
-static bool deliver(struct secret_choices *choices, uint64_t id, enum inbox_secret wanted)
+static bool deliver_or_fail(struct secret_choices *choices, uint64_t id, enum inbox_secret wanted,
+                            uint16_t status)
 {
     static const struct inbox_options inbox = {.previous_secret_until_ms = 1};
     static const struct attempt taken = {.class = ATTEMPT_OK, .status = 200};
-    static const struct attempt refused = {.class = ATTEMPT_HTTP_4XX, .status = 401};
+    const struct attempt refused = {.class = status < 500 ? ATTEMPT_HTTP_4XX : ATTEMPT_HTTP_5XX,
+                                    .status = status};
     const struct delivery_send send = {.publisher_id = 1,
                                        .attempt = 1,
                                        .inbox = &inbox,
@@ -29,6 +31,11 @@ static bool deliver(struct secret_choices *choices, uint64_t id, enum inbox_secr
     secret_choice_learn(choices, &result);
     shared_message_unref(send.shared);
     return secret == wanted;
+}
+
+static bool deliver(struct secret_choices *choices, uint64_t id, enum inbox_secret wanted)
+{
+    return deliver_or_fail(choices, id, wanted, 401);
 }
 
 static void test_a_webhook_is_refused_at_most_once_between_messages_that_always_fail(void **state)
@@ -61,11 +68,32 @@ static void test_a_backlog_finds_the_secret_and_keeps_it_beside_a_bad_message(vo
     }
 }
 
+static void test_after_an_outage_the_first_success_decides_for_the_backlog(void **state)
+{
+    static const uint16_t statuses[] = {400, 401, 403, 404, 500, 503};
+    uint64_t random = random_seed(1);
+    (void)state;
+    for (uint32_t round = 0; round < 240; round++) {
+        struct secret_choices choices = {0};
+        enum inbox_secret wanted = random_below(&random, 2) ? INBOX_SECRET_NEW : INBOX_SECRET_OLD;
+        uint32_t backlog = 2 + random_below(&random, 200);
+        for (uint32_t count = random_below(&random, 500); count > 0; count--)
+            (void)deliver_or_fail(&choices, 1 + random_below(&random, backlog), INBOX_SECRET_ANY,
+                                  statuses[round % 6]);
+        bool is_taken = deliver(&choices, 1, wanted);
+        assert_true(is_taken || deliver(&choices, 1, wanted));
+        for (uint64_t id = 2; id <= backlog; id++)
+            assert_true(deliver(&choices, id, wanted));
+        secret_choice_forget(&choices, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_webhook_is_refused_at_most_once_between_messages_that_always_fail),
         cmocka_unit_test(test_a_backlog_finds_the_secret_and_keeps_it_beside_a_bad_message),
+        cmocka_unit_test(test_after_an_outage_the_first_success_decides_for_the_backlog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
