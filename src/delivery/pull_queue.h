@@ -48,6 +48,8 @@ struct pull_request {
     /* Private. */
     struct pull_receiver *receiver;
     uint64_t added_ms;
+    struct slice success_statuses;
+    struct slice dead_statuses;
     bool is_retry;
     uint64_t worker;
     struct timer timer;
@@ -101,6 +103,7 @@ void pull_queue_free(struct pull_queue *queue);
 struct demand pull_queue_demand(struct pull_queue *queue, uint32_t publisher_id,
                                 const struct publisher_options *options, struct slice topic,
                                 uint64_t now_ms);
+/* Borrows the lists of statuses in the options until the request has ended. */
 void pull_queue_add(struct pull_queue *queue, struct pull_request *request,
                     const struct delivery_send *send, uint64_t now_ms);
 /* These work as in struct delivery_target. Cancelling all also ends the polls. */

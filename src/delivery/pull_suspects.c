@@ -11,15 +11,20 @@ enum {
     PAUSE_MS_MAX = 8000,
     HELD_FACTOR = 3, /* A failure that has cost more is remembered for longer. */
     RETEST_FACTOR = 8,
+    ERRORS_MAX = 5, /* Fewer in a row may be bad messages. */
 };
 
+/* A worker that has failed lately, whether or not it is a suspect now. */
 struct pull_suspect {
     uint64_t worker;
     uint64_t since_ms;
     uint64_t until_ms;
     uint64_t retest_ms; /* From then on it may have a first attempt that nobody has left. */
     uint64_t next_ms;   /* It gets nothing before. */
-    bool has_recovered;
+    uint64_t kept_ms;   /* From then on another worker may take this place. */
+    uint32_t errors;    /* Error statuses since its last success. */
+    bool is_trusted;
+    bool has_answered; /* Its last failure had a status. */
 };
 
 static struct pull_suspect *find(const struct pull_suspects *suspects, uint64_t worker)
@@ -34,54 +39,87 @@ static struct pull_suspect *make_room(struct pull_suspects *suspects, uint64_t n
 {
     struct pull_suspect *oldest = suspects->all;
     for (size_t i = 1; i < suspects->count; i++)
-        if (suspects->all[i].until_ms < oldest->until_ms)
+        if (suspects->all[i].kept_ms < oldest->kept_ms)
             oldest = &suspects->all[i];
-    if (suspects->count == SUSPECTS_MAX || (suspects->count > 0 && oldest->until_ms <= now_ms))
+    if (suspects->count == SUSPECTS_MAX || (suspects->count > 0 && oldest->kept_ms <= now_ms))
         return oldest;
     suspects->all =
         memory_grow(suspects->all, &suspects->capacity, suspects->count, sizeof *oldest);
     return &suspects->all[suspects->count++];
 }
 
+static struct pull_suspect *remember(struct pull_suspects *suspects, uint64_t worker,
+                                     uint64_t now_ms)
+{
+    struct pull_suspect *suspect = find(suspects, worker);
+    if (suspect == NULL) {
+        suspect = make_room(suspects, now_ms);
+        *suspect = (struct pull_suspect){.worker = worker, .is_trusted = true};
+    }
+    suspect->kept_ms = MAX(suspect->kept_ms, now_ms + PULL_SUSPECT_MS);
+    return suspect;
+}
+
+bool pull_suspects_count_error(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms)
+{
+    struct pull_suspect *suspect = remember(suspects, worker, now_ms);
+    suspect->errors = MIN(suspect->errors + 1, ERRORS_MAX);
+    return suspect->errors == ERRORS_MAX;
+}
+
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
                        uint64_t now_ms)
 {
-    struct pull_suspect *suspect = find(suspects, worker);
-    bool alternates = suspect != NULL && suspect->has_recovered && now_ms < suspect->until_ms;
-    if (suspect == NULL || suspect->has_recovered) {
-        suspect = suspect != NULL ? suspect : make_room(suspects, now_ms);
-        *suspect = (struct pull_suspect){.worker = worker, .since_ms = now_ms};
-    }
+    struct pull_suspect *suspect = remember(suspects, worker, now_ms);
+    bool alternates = suspect->is_trusted && now_ms < suspect->until_ms;
+    if (suspect->is_trusted)
+        *suspect =
+            (struct pull_suspect){.worker = worker, .since_ms = now_ms, .errors = suspect->errors};
     suspect->until_ms = now_ms + PULL_SUSPECT_MS + HELD_FACTOR * held_ms;
-    suspect->retest_ms = suspect->until_ms;
+    suspect->retest_ms = suspect->kept_ms = suspect->until_ms;
+    suspect->has_answered = false;
     return alternates;
 }
 
 void pull_suspects_retest_soon(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms)
 {
     struct pull_suspect *suspect = find(suspects, worker);
-    if (suspect != NULL)
-        suspect->retest_ms =
-            MIN(suspect->retest_ms, now_ms + RETEST_FACTOR * (now_ms - suspect->since_ms));
+    if (suspect == NULL)
+        return;
+    suspect->has_answered = true;
+    suspect->retest_ms =
+        MIN(suspect->retest_ms, now_ms + RETEST_FACTOR * (now_ms - suspect->since_ms));
 }
 
-void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker)
+void pull_suspects_end_outage(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms)
+{
+    const struct pull_suspect *first = find(suspects, worker);
+    if (first == NULL || now_ms < first->since_ms + LEFT_MS)
+        return; /* One bad message is no outage. */
+    for (size_t i = 0; i < suspects->count; i++)
+        suspects->all[i].is_trusted |= suspects->all[i].has_answered;
+}
+
+void pull_suspects_trust(struct pull_suspects *suspects, uint64_t worker, bool has_worked)
 {
     struct pull_suspect *suspect = find(suspects, worker);
-    if (suspect != NULL)
-        suspect->has_recovered = true;
+    if (suspect == NULL)
+        return;
+    suspect->is_trusted = true;
+    if (has_worked)
+        suspect->errors = 0;
 }
 
 bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker)
 {
     const struct pull_suspect *suspect = find(suspects, worker);
-    return suspect != NULL && !suspect->has_recovered;
+    return suspect != NULL && !suspect->is_trusted;
 }
 
 uint64_t pull_suspects_turn_ms(const struct pull_suspects *suspects, uint64_t worker)
 {
     const struct pull_suspect *suspect = find(suspects, worker);
-    return suspect == NULL || suspect->has_recovered ? 0 : suspect->until_ms;
+    return suspect == NULL || suspect->is_trusted ? 0 : suspect->until_ms;
 }
 
 /* The pause grows with the time that it has been failing, since its line may be metered. */
@@ -98,7 +136,7 @@ bool pull_suspects_allow(const struct pull_suspects *suspects, uint64_t worker, 
                          bool is_retry, uint64_t now_ms)
 {
     const struct pull_suspect *suspect = find(suspects, worker);
-    return suspect == NULL || suspect->has_recovered ||
+    return suspect == NULL || suspect->is_trusted ||
            (suspect->next_ms <= now_ms &&
             (added_ms + LEFT_MS <= now_ms || (suspect->retest_ms <= now_ms && !is_retry)));
 }

@@ -1,5 +1,6 @@
 /* pull_suspects.h - the workers that have failed at their last request of one publisher: they have
- * not reached their service, have reported 502 to 504, or have brought no result in time.
+ * not reached their service, have reported 502 to 504 or a fifth error in a row, or have brought no
+ * result in time.
  *
  * A *suspect* gets single requests with pauses between them, and only those that the others have left.
  * So it takes no work from a healthy worker, and shows when it has recovered.
@@ -23,6 +24,9 @@ struct pull_suspects {
 };
 void pull_suspects_close(struct pull_suspects *suspects);
 
+/* Counts an error status, and returns whether the worker keeps failing. One that fails at once holds
+ * the fewest requests, and would get all. */
+bool pull_suspects_count_error(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
 /* Notes that a worker has failed at a request that it has held for so long. Returns whether it has
  * also failed a short time ago, and has reached its service in between. */
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
@@ -30,8 +34,11 @@ bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t
 /* Notes that the message may be to blame for that failure. The worker's next turn comes at once, and
  * ever later while it goes on failing. */
 void pull_suspects_retest_soon(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
-/* Notes that its service has answered. */
-void pull_suspects_remove(struct pull_suspects *suspects, uint64_t worker);
+/* Notes that all had failed and this one works again. Those that failed with a status are trusted
+ * too, since they may have had the same cause. */
+void pull_suspects_end_outage(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
+/* Notes that its service has answered. `has_worked` also ends its run of errors. */
+void pull_suspects_trust(struct pull_suspects *suspects, uint64_t worker, bool has_worked);
 bool pull_suspects_has(const struct pull_suspects *suspects, uint64_t worker);
 /* Returns when a suspect's next turn is due at the latest, which each failure puts off; 0: it is none. */
 uint64_t pull_suspects_turn_ms(const struct pull_suspects *suspects, uint64_t worker);

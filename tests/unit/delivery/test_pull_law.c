@@ -1,7 +1,8 @@
 /* The law of pull: while one healthy worker polls, a message under at_least_once waits at most the
  * larger of seconds_timeout and wait_seconds, plus ten seconds, for each worker or connection that has
  * failed. Its backoff, its order and a rate limit come on top.
- * A worker whose service answers 502 to 504 is avoided, and healthy workers share a backlog.
+ * A worker whose service answers 502 to 504, or keeps failing with another status, is avoided,
+ * and healthy workers share a backlog.
  *
  * The real scheduler, store and queue serve workers that are generated from a seed.
  * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds. */
@@ -23,6 +24,8 @@ enum {
     HELD_MAX = 16,
     FORWARD_MAX = 64,
     BATCH = 8,
+    LISTED_SUCCESS = 409,
+    LISTED_DEAD = 504,
     MESSAGES = 120,
     FAULTS_MS = 30 * 1000, /* Workers fail within so long. */
     SLACK_MS = 10 * 1000,
@@ -43,6 +46,7 @@ struct worker {
     uint64_t read_ms; /* It reads an answer until then. */
     uint64_t receipts[FORWARD_MAX];
     uint32_t count;
+    uint32_t jobs;    /* That its service has done. */
     uint32_t job_ms;  /* If set, its service does one job at a time, ... */
     uint64_t done_ms; /* ... and ends the first one then. */
 };
@@ -69,7 +73,8 @@ struct run {
     } messages[MESSAGES + 1]; /* By position. */
     uint32_t delivered;
     uint32_t gateway_errors;
-    uint32_t hiccups; /* So many of the next requests get a gateway's error, at any worker. */
+    uint16_t error_status; /* If set, BAD_GATEWAY answers this. */
+    uint32_t hiccups;      /* So many of the next requests get a gateway's error, at any worker. */
 };
 
 static struct run *run_of(void *world)
@@ -119,6 +124,8 @@ static bool on_allows(void *context, struct pull_request *queued)
 
 static uint16_t status_of(const struct run *run, enum attempt_class class)
 {
+    if (class == ATTEMPT_HTTP_5XX && run->error_status != 0)
+        return run->error_status;
     return (uint16_t)(class == ATTEMPT_OK         ? 200
                       : class == ATTEMPT_HTTP_5XX ? 502 + run->gateway_errors % 3
                                                   : 0);
@@ -128,7 +135,8 @@ static void report(struct run *run, struct pull_request *queued, enum attempt_cl
 {
     struct request *request = container_of(queued, struct request, queued);
     uint64_t now_ms = run->world.now_ms;
-    const struct attempt attempt = {.class = class,
+    const struct attempt attempt = {.class =
+                                        status_of(run, class) / 100 == 4 ? ATTEMPT_HTTP_4XX : class,
                                     .status = status_of(run, class),
                                     .started_ms = queued->fetched_ms,
                                     .duration_ms = (uint32_t)(now_ms - queued->fetched_ms)};
@@ -192,7 +200,7 @@ static void settle(struct run *run, uint64_t receipt, enum fault fault)
                                : fault == BAD_GATEWAY ? ATTEMPT_HTTP_5XX
                                                       : ATTEMPT_CONNECT;
     uint32_t status =
-        fault == BAD_GATEWAY && run->off == GATEWAYS_TRUSTED ? 500 : status_of(run, class);
+        fault == BAD_GATEWAY && run->off == GATEWAYS_TRUSTED ? 200 : status_of(run, class);
     struct pull_request *queued =
         pull_queue_settle(run->queue, slice_text("w"), receipt, status, run->world.now_ms);
     if (queued != NULL)
@@ -207,6 +215,7 @@ static void work_slowly(struct run *run, struct worker *worker, uint64_t now_ms)
                              .wait_seconds = run->wait_seconds};
     if (worker->count > 0 && worker->done_ms <= now_ms) {
         settle(run, worker->receipts[0], HEALTHY);
+        worker->jobs++;
         memmove(worker->receipts, worker->receipts + 1, --worker->count * sizeof(uint64_t));
         assert_int_equal(pull_queue_poll(run->queue, &poll, 0, now_ms), 0);
     }
@@ -322,7 +331,9 @@ static void deliver_all(struct run *run, uint32_t burst)
                 run->messages[++published].published_ms = world->now_ms;
         }
         for (uint32_t i = 0; i < run->worker_count; i++)
-            (run->workers[i].job_ms > 0 ? work_slowly : work)(run, &run->workers[i], world->now_ms);
+            (run->workers[i].job_ms > 0 && fault_of(&run->workers[i], world->now_ms) == HEALTHY
+                 ? work_slowly
+                 : work)(run, &run->workers[i], world->now_ms);
         world_run_for(world, TICK_MS);
         pull_queue_run(run->queue, world->now_ms);
     }
@@ -451,6 +462,35 @@ static bool avoid_gateway(uint64_t seed, enum rule_off off)
     return holds;
 }
 
+/* Returns whether workers that fail at once get few messages beside slower healthy ones. */
+static bool avoid_errors(uint64_t seed, enum rule_off off)
+{
+    struct run *run = run_new(seed);
+    uint32_t broken = ONE_OF(run, 1, 1, 2);
+    uint32_t job_ms = ONE_OF(run, 50, 500, 900);
+    run->off = off;
+    run->error_status = (uint16_t)ONE_OF(run, 500, 500, 401, 401, 403, 404);
+    run->options.ordering =
+        ONE_OF(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
+    run->worker_count = ONE_OF(run, broken + 1, WORKERS_MAX);
+    uint64_t first = world_random(&run->world, run->worker_count);
+    for (uint32_t i = 0; i < run->worker_count; i++)
+        run->workers[i] = (struct worker){
+            .fetcher = i + 1,
+            .max = FORWARD_MAX,
+            .ticket = WORKERS_MAX + i,
+            .job_ms = job_ms,
+            .fault = (first + i) % run->worker_count < broken ? BAD_GATEWAY : HEALTHY,
+            .returns_ms = UINT64_MAX};
+    deliver_all(run, ONE_OF(run, 1, 2, 4));
+    bool holds = run->delivered == MESSAGES && run->gateway_errors <= broken * MESSAGES / 8;
+    if (!holds && off == ALL_RULES)
+        print_error("seed %lu: %u failures, %u delivered\n", (unsigned long)seed,
+                    run->gateway_errors, run->delivered);
+    run_free(run);
+    return holds;
+}
+
 static void check_law(bool (*holds)(uint64_t seed, enum rule_off off), enum rule_off needed)
 {
     struct seeds seeds = seeds_chosen(DEFAULT_SEEDS / 4);
@@ -470,6 +510,36 @@ static void test_a_worker_behind_a_bad_gateway_is_avoided(void **state)
 {
     (void)state;
     check_law(avoid_gateway, GATEWAYS_TRUSTED);
+}
+
+static void test_a_worker_that_keeps_failing_is_avoided(void **state)
+{
+    (void)state;
+    check_law(avoid_errors, GATEWAYS_TRUSTED);
+}
+
+static void test_all_workers_share_the_backlog_of_a_common_outage(void **state)
+{
+    static const uint16_t statuses[] = {401, 500, 502};
+    (void)state;
+    for (uint32_t seed = 1; seed <= 9; seed++) {
+        struct run *run = run_new(seed);
+        uint64_t returns_ms = run->world.now_ms + ONE_OF(run, 10000, 40000);
+        run->error_status = statuses[seed % 3];
+        run->options.retry_seconds = 2;
+        run->worker_count = ONE_OF(run, 2, 3, WORKERS_MAX);
+        for (uint32_t i = 0; i < run->worker_count; i++)
+            run->workers[i] = (struct worker){.fetcher = i + 1,
+                                              .max = FORWARD_MAX,
+                                              .ticket = WORKERS_MAX + i,
+                                              .job_ms = 200,
+                                              .fault = BAD_GATEWAY,
+                                              .returns_ms = returns_ms};
+        deliver_all(run, MESSAGES);
+        for (uint32_t i = 0; i < run->worker_count; i++)
+            assert_in_range(run->workers[i].jobs, MESSAGES / run->worker_count / 2, MESSAGES);
+        run_free(run);
+    }
 }
 
 /* Returns when quick workers have delivered the last message of a backlog, whatever waits for a retry. */
@@ -529,7 +599,12 @@ static void publish_batch(struct run *run)
 /* Returns a run in which two workers hold a batch each. */
 static struct run *run_with_batches(void)
 {
+    static uint8_t success[2], dead[2];
     struct run *run = run_new(1);
+    put_u16(success, LISTED_SUCCESS);
+    put_u16(dead, LISTED_DEAD);
+    run->options.success_statuses = slice_of(success, sizeof success);
+    run->options.dead_statuses = slice_of(dead, sizeof dead);
     world_publisher_with(&run->world, TOPIC, &run->options);
     for (uint32_t i = 0; i < 2; i++) {
         struct worker *worker = &run->workers[i];
@@ -576,6 +651,36 @@ static void test_only_a_batch_that_fails_entirely_makes_its_worker_a_suspect(voi
     }
 }
 
+/* Returns whether a worker is a suspect after two batches with this status. */
+static bool is_blamed_for(uint32_t status)
+{
+    struct run *run = run_with_batches();
+    struct worker *worker = &run->workers[0];
+    for (uint32_t round = 0; round < 2; round++) {
+        while (worker->count > 0)
+            report(run,
+                   pull_queue_settle(run->queue, slice_text("w"), worker->receipts[--worker->count],
+                                     status, run->world.now_ms),
+                   ATTEMPT_OK);
+        work(run, worker, run->world.now_ms);
+        publish_batch(run);
+    }
+    bool is_suspect = worker->count < BATCH;
+    run_free(run);
+    return is_suspect;
+}
+
+static void test_a_status_that_is_about_the_message_makes_no_suspect(void **state)
+{
+    static const uint16_t of_message[] = {200, 204, 400, 413, 422, LISTED_SUCCESS, LISTED_DEAD};
+    static const uint16_t of_worker[] = {301, 401, 403, 404, 429, 500, 503};
+    (void)state;
+    for (size_t i = 0; i < sizeof of_message / sizeof *of_message; i++)
+        assert_false(is_blamed_for(of_message[i]));
+    for (size_t i = 0; i < sizeof of_worker / sizeof *of_worker; i++)
+        assert_true(is_blamed_for(of_worker[i]));
+}
+
 static void test_large_answers_arrive_over_a_thin_line_without_a_time_out(void **state)
 {
     (void)state;
@@ -600,6 +705,9 @@ int main(void)
         cmocka_unit_test(test_the_law_breaks_without_suspects_and_with_the_whole_allowance),
         cmocka_unit_test(test_slow_workers_share_a_backlog),
         cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
+        cmocka_unit_test(test_a_worker_that_keeps_failing_is_avoided),
+        cmocka_unit_test(test_all_workers_share_the_backlog_of_a_common_outage),
+        cmocka_unit_test(test_a_status_that_is_about_the_message_makes_no_suspect),
         cmocka_unit_test(test_a_single_gateway_error_leaves_no_worker_idle),
         cmocka_unit_test(test_no_request_is_kept_for_a_worker_that_is_busy_with_a_batch),
         cmocka_unit_test(test_workers_that_finish_their_batches_together_get_whole_ones),
