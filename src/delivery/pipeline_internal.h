@@ -336,8 +336,8 @@ void pipeline_settle_repeats(struct pipeline *pipeline, bool all, uint64_t now_m
 
 /* ---- pipeline_expiry.c ---- */
 
-/* Returns when a message expires, or UINT64_MAX. Those that a user has retried or replayed do not,
- * and with a wrong clock none does. */
+/* Returns when a message expires, or UINT64_MAX: see delivery_can_expire(). With a wrong clock
+ * none does. */
 uint64_t expiry_of_slot(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms);
 bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
                     uint64_t now_ms);
