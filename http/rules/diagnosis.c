@@ -26,8 +26,7 @@ bool diagnosis_holds(const struct diagnosis *diagnosis)
 
 /* ---- The cause ---- */
 
-/* A message that does not fit its template or Pub/Sub has the class of a forbidden address. */
-static bool was_unfit(const struct attempt *error)
+bool diagnosis_was_unfit(const struct attempt *error)
 {
     struct slice words = slice_text("never sent:");
     return error->class == ATTEMPT_POLICY && error->response.length >= words.length &&
@@ -40,7 +39,7 @@ static bool last_attempt_failed(const struct publisher_counts *counts)
 {
     return counts->last_error_ms > counts->last_delivered_ms &&
            counts->last_error_ms >= counts->oldest_undelivered_ms &&
-           counts->last_error.class != ATTEMPT_EXPIRED && !was_unfit(&counts->last_error);
+           counts->last_error.class != ATTEMPT_EXPIRED && !diagnosis_was_unfit(&counts->last_error);
 }
 
 /* A replay's messages wait like retries, but an error from before it says nothing about them. */
@@ -243,7 +242,7 @@ static const char *remedy(const struct attempt *error)
     if (error->status == 401 || error->status == 403)
         return "Check the publisher's credentials. Behind an inbox, check that the receiver has "
                "its secret.";
-    if (was_unfit(error))
+    if (diagnosis_was_unfit(error))
         return "Discard that message: this publisher cannot send it.";
     if (error->status == 405)
         return "Check the publisher's method and URL.";

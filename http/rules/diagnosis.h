@@ -62,6 +62,10 @@ bool diagnosis_holds(const struct diagnosis *diagnosis);
 /* Returns whether the messages merely wait for their turn in a replay. */
 bool diagnosis_is_replay(const struct publisher_view *view, enum cause cause);
 
+/* Returns whether the message did not fit its template or Pub/Sub. Such an attempt has the class of a
+ * forbidden address. */
+bool diagnosis_was_unfit(const struct attempt *error);
+
 /* Appends "throttled to about 10 a second". */
 void pace_describe(struct encoder *out, double per_second);
 

@@ -17,6 +17,8 @@ static const char *failure_words(const struct attempt *error, char text[CAUSE_SI
         [ATTEMPT_POLICY] = "address not allowed",
         [ATTEMPT_EXPIRED] = "messages expired",
     };
+    if (diagnosis_was_unfit(error))
+        return "request cannot be made";
     if (error->status == 0)
         return words[error->class] != NULL ? words[error->class] : "no valid answer";
     snprintf(text, CAUSE_SIZE, "answers %u", error->status);

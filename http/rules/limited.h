@@ -52,6 +52,7 @@ bool limited_owns_limits(enum role limited, uint32_t level, uint64_t default_byt
 /* ---- Publishers. `old` is NULL for a new one. ---- */
 
 const char *limited_publisher_creation(enum role limited, enum publisher_type type);
+const char *limited_publisher_test(enum role limited, const struct publisher_options *options);
 /* Returns the type whose rules apply: pubsub for any publisher that uses the node's Google account. */
 enum publisher_type limited_publisher_type(const struct publisher_options *options);
 /* For anything but reading. `types` has the bit 1 << type for each publisher concerned. */

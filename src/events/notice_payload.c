@@ -37,7 +37,8 @@ static const char *failure_words(enum attempt_class class)
     case ATTEMPT_TLS:
         return "TLS with the target failed.";
     case ATTEMPT_POLICY:
-        return "The target's address is not allowed, or the request would be too large.";
+        return "The target's address is not allowed, or the request would be too large or lack a "
+               "value.";
     case ATTEMPT_EXPIRED:
         return "A message has expired.";
     default:

@@ -45,7 +45,7 @@ struct flag {
     const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
     /* The minor version that added it, if it begins like an older flag: an abbreviation means the
-     * oldest flag that it fits. */
+     * oldest flag that it fits. Version 1.1 is 11. */
     uint8_t since;
     enum flag_kind kind;
     const char *value;   /* The placeholder in --help; NULL for a switch. */

@@ -1541,7 +1541,7 @@ export interface components {
             headers: string[];
         };
         /**
-         * @description Selects messages: all clauses must match. A value may be `{"prefix": STRING}`. `{"not": VALUE or array}` matches any other value, and a missing one. `*` is not a wildcard.
+         * @description Selects messages: all clauses must match. A condition is a value, an array of alternatives, or an object whose members must all match: `prefix`, `suffix`, `contains`, `gt`, `gte`, `lt`, `lte`, `exists`, `not`, `and`, and in the payload also `any` and JSON pointers. `*` is not a wildcard.
          * @example {
          *       "attributes": {
          *         "kind": [
@@ -1563,6 +1563,10 @@ export interface components {
                     [key: string]: unknown;
                 })[];
             };
+            /** @description Filters without `or`, of which one must match. */
+            or?: {
+                [key: string]: unknown;
+            }[];
             /** @description For each JSON pointer into the payload, the required value, or an array of alternatives. */
             payload?: {
                 [key: string]: unknown;
@@ -1664,6 +1668,12 @@ export interface components {
             client_certificate?: string | null;
             /** @description The private key of `client_certificate`, in PEM, without a passphrase. It is never shown. */
             client_key?: string | null;
+            /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
+            path_template?: string | null;
+            /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
+            header_templates?: {
+                [key: string]: string;
+            } | null;
             /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
             /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. They also cover an `oauth_token_url` with the target's scheme, host and port. */
@@ -1768,6 +1778,12 @@ export interface components {
             client_certificate?: string | null;
             /** @description The private key of `client_certificate`, in PEM, without a passphrase. It is never shown. */
             client_key?: string | null;
+            /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
+            path_template?: string | null;
+            /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
+            header_templates?: {
+                [key: string]: string;
+            } | null;
             /** @description A JSON document, given as a string, that is sent in place of the payload. Its strings may hold placeholders such as `{{/payload/id}}`, which are JSON pointers into the message's envelope. */
             body_template?: string | null;
             /** @description Certificates in PEM that are trusted for this https target, in place of the node's authorities. They also cover an `oauth_token_url` with the target's scheme, host and port. */
@@ -1952,6 +1968,10 @@ export interface components {
             } | null;
             /** @description `***` if it is set. */
             client_key: string | null;
+            path_template?: string | null;
+            header_templates?: {
+                [key: string]: string;
+            };
             body_template?: string | null;
             ca_certificate?: string | null;
             /**
@@ -2072,6 +2092,8 @@ export interface components {
             /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
             host?: string;
             name?: string | null;
+            /** @description Only in the response to a test: the URL that `path_template` produced, unless the target is secret. */
+            test_url?: string | null;
             /** @description Only in the response to a test: the body that `body_template` produced. */
             test_body?: string | null;
             /** @description Only in the response to a test: its result. */
@@ -2790,6 +2812,8 @@ export interface components {
             node: number;
             /** @description The version of its program. */
             version: string;
+            /** @description The cluster's feature level. Nodes before 1.1.0 omit it. */
+            level?: number;
         };
         TokenRotation: {
             /** @description How long the old secrets keep working at most; 0 ends them at once. Default: 86400. */

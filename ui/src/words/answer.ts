@@ -39,7 +39,7 @@ const causes: Record<string, string> = {
     connect: 'No connection',
     dns: 'Host not found',
     tls: 'No secure connection',
-    policy: 'Address not allowed',
+    policy: 'Not sent',
     protocol: 'Not HTTP',
     expired: 'Expired',
 }

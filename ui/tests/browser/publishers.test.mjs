@@ -94,6 +94,19 @@ test('a test shows what the template makes of a payload', async (t) => {
     await says(page, '{"text": "Order 7"}')
 })
 
+test('a test names the value that its path lacks, and shows the URL once it has it', async (t) => {
+    const { cluster, receiver } = await world()
+    await cluster.api('POST', '/api/topics', { name: 'documents' })
+    const made = await cluster.api('POST', '/api/publishers', { topic: 'documents', target: `${receiver.url}/docs`, path_template: '/{{/payload/id}}' })
+    const page = await visit(t, `publishers/${made.id}`, { as: 'operate' })
+    await press(page, 'Test')
+    await says(page, /needs \/payload\/id, which is missing/)
+    assert.doesNotMatch(await page.getByRole('dialog').innerText(), /not allowed|would fail/)
+    await page.getByLabel('Payload of the next test').fill('{"id": "a b"}')
+    await press(page, 'Test again')
+    await says(page, `${receiver.url}/docs/a%20b`)
+})
+
 test('a new secret is shown once, and signs', async (t) => {
     const { made } = await world()
     const page = await visit(t, `publishers/${made.mailer.id}/settings`, { as: 'operate' })

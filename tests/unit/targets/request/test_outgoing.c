@@ -290,10 +290,27 @@ static void test_retry_after(void **state)
     assert_true(retry_after_ms(slice_text("99999999999999999999"), now_ms) > now_ms + 3600000);
 }
 
+static void test_a_connection_check_goes_to_the_target_itself(void **state)
+{
+    struct desk desk;
+    (void)state;
+    desk_open(&desk, "{}");
+    desk.options.target = slice_text("http://a/docs");
+    desk.options.path_template = slice_text("/{{/payload/id}}");
+    make(&desk);
+    assert_non_null(desk.outgoing.unfit);
+    desk.send.check = true;
+    make(&desk);
+    assert_null(desk.outgoing.unfit);
+    assert_true(slice_is(outgoing_url(&desk.outgoing, &desk.options), "http://a/docs"));
+    desk_close(&desk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bodies),
+        cmocka_unit_test(test_a_connection_check_goes_to_the_target_itself),
         cmocka_unit_test(test_headers),
         cmocka_unit_test(test_cloudevent_attributes_are_valid),
         cmocka_unit_test(test_credentials_and_own_headers),
