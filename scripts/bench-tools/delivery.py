@@ -88,6 +88,35 @@ def measure_many(node, messages):
         receiver.close()
 
 
+def cpu_ratios(node: Node, sides: list[tuple[str, int]], messages: int) -> list[float]:
+    """Of the second topic and publisher to the first, which drain equal backlogs in turns."""
+    ratios = []
+    for turn in range(TURNS):
+        used = {}
+        for topic, publisher in sides if turn % 2 == 0 else reversed(sides):
+            for count in (IN_FLIGHT, messages // TURNS):  # First the connections.
+                fill(node, topic, count)
+                used[topic] = drain(node, [publisher])[1]
+                node.post(f"/api/publishers/{publisher}/pause")
+        ratios.append(used[sides[1][0]] / used[sides[0][0]])
+    return ratios
+
+
+def measure_templates(node: Node, messages: int) -> None:
+    templates = {"path_template": "/{{/id}}", "header_templates": {"x-a": "{{/attributes/kind}}"}}
+    receiver = FastReceiver(node.place)
+    try:
+        sides = []
+        for topic, more in (("fixed", {}), ("filled", templates)):
+            add_topic(node, topic)
+            made = add_publisher(node, topic, receiver.url(), max_in_flight=IN_FLIGHT, **more)
+            sides.append((topic, made))
+        cpus = cpu_ratios(node, sides, messages)
+        print(f"CPU of deliveries with templates for a path and a header: {spread(cpus)}")
+    finally:
+        receiver.close()
+
+
 def measure_tls(node, messages, certificate):
     """The same backlog over HTTP and over HTTPS, in turns."""
     plain, secure = FastReceiver(node.place), FastReceiver(node.place, "tls", *certificate)
@@ -97,15 +126,7 @@ def measure_tls(node, messages, certificate):
             add_topic(node, topic)
             publisher = add_publisher(node, topic, receiver.url(), max_in_flight=IN_FLIGHT)
             sides.append((topic, publisher))
-        cpus = []
-        for turn in range(TURNS):
-            used = {}
-            for topic, publisher in sides if turn % 2 == 0 else reversed(sides):
-                for count in (IN_FLIGHT, messages // TURNS):  # First the connections.
-                    fill(node, topic, count)
-                    used[topic] = drain(node, [publisher])[1]
-                    node.post(f"/api/publishers/{publisher}/pause")
-            cpus.append(used["secure"] / used["plain"])
+        cpus = cpu_ratios(node, sides, messages)
         print(f"\nCPU of deliveries by HTTPS against HTTP: {spread(cpus)}")
     finally:
         plain.close()
@@ -184,6 +205,7 @@ def bench(arguments):
     try:
         measure_all(node, arguments.messages)
         measure_tls(node, arguments.messages, certificate)
+        measure_templates(node, arguments.messages)
     finally:
         node.close()
     print(f"\nthe same by the leader of {MEMBERS} nodes; CPU and RSS are the leader's\n")
