@@ -24,6 +24,7 @@ static void send_session(struct request *request, const struct backend_caller *c
                              slice_text(cluster_name == NULL ? "" : cluster_name));
     json_member_u64(&json, "node", status.node_id);
     json_member_string(&json, "version", POSTOFFICE_VERSION);
+    json_member_u64(&json, "level", status.level);
     json_write_end(&json, '}');
     request_header(request, "cache-control", slice_text("no-store"));
     request_send_json(request, 200);

@@ -4,11 +4,13 @@
 #define POSTOFFICE_CLI_CREATION_H
 
 #include "client.h"
+#include "storage/model/options.h"
 
 struct creation {
     const char *path; /* The path for the POST. */
     /* The path of the existing object, or of a list that has it. */
     const char *existing;
+    const struct option_table *options;
     json_t *body;            /* creation_run() frees it. */
     answer_show *show;       /* Prints the new object. */
     answer_show *show_found; /* Prints the object that already existed. */

@@ -1,6 +1,7 @@
 /* `postoffice publisher create` and `change`. */
 #include "publisher.h"
 #include "src/cli/client/creation.h"
+#include "src/cli/client/needed_level.h"
 #include "src/cli/client/outcome.h"
 #include "src/cli/client/path.h"
 #include "src/cli/client/publisher_label.h"
@@ -153,6 +154,7 @@ static int create(struct invocation *invocation)
                                               .existing = encoder_text(&existing),
                                               .body = body,
                                               .show = show_created,
+                                              .options = &publisher_option_table,
                                               .show_found = show_found,
                                           });
     encoder_close(&existing);
@@ -253,6 +255,11 @@ static int change(struct invocation *invocation)
     json_t *body = flag_body(invocation);
     if (json_object_size(body) == 0)
         usage_error(invocation, "nothing to change: give a flag");
+    if (!needed_level_allows(invocation, &publisher_option_table, body)) {
+        json_decref(body);
+        encoder_close(&path);
+        return STATUS_FAILED;
+    }
     struct encoder warnings = {0};
     json_t *headers = json_object_get(body, "headers");
     if (json_is_object(headers))

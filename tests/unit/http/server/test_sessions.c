@@ -60,7 +60,7 @@ static void test_signing_in_and_out(void **state)
                 "=good-session; Path=/; HttpOnly; SameSite=Strict\r\n");
     expect_text("\r\n\r\n{\"needed\":true,\"name\":\"maria\",\"role\":"
                 "\"operate\",\"topics\":null,\"expires_at\":null,\"cluster_name\":null,\"node\":1,"
-                "\"version\":\"" POSTOFFICE_VERSION "\"}");
+                "\"version\":\"" POSTOFFICE_VERSION "\",\"level\":");
     expect("GET", "/api/session", COOKIE, "", 200);
     expect_text("\"name\":\"maria\"");
     expect_text("\r\ncache-control: no-store\r\n");

@@ -1,0 +1,22 @@
+/* needed_level.h - keeps a new option from a cluster that would ignore it.
+ *
+ * An older leader creates a topic or publisher without the options that it does not know, and only
+ * warns. Without its path_template, for example, a publisher would deliver to the bare target.
+ * Thread: main. */
+#ifndef POSTOFFICE_CLI_NEEDED_LEVEL_H
+#define POSTOFFICE_CLI_NEEDED_LEVEL_H
+
+#include "client.h"
+#include "storage/model/options.h"
+
+/* Returns the option of the highest level among `newest`, which may be NULL, and those that the body
+ * sets. Returns NULL if none needs a check. */
+const struct option_info *needed_level_find(const struct option_table *table, const json_t *body,
+                                            const struct option_info *newest);
+/* Returns whether the cluster has the level of that option, and prints an error if not. */
+bool needed_level_check(const struct invocation *invocation, const struct option_info *newest);
+/* Does both for one body. */
+bool needed_level_allows(const struct invocation *invocation, const struct option_table *table,
+                         const json_t *body);
+
+#endif
