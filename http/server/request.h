@@ -81,7 +81,7 @@ struct request {
     request_finish finish;
     request_finish fail;   /* It takes a result with an error; NULL: the usual answer is sent. */
     bool is_admitted;      /* It has passed the checks before the handler. */
-    bool is_readmitted;    /* It has gone through them a second time, for the leader's 401. */
+    bool is_readmitted;    /* It has gone through them a second time, after catching up. */
     bool is_catching_up;   /* It waits until this node is current (park.h). */
     bool keyed;            /* The request has an idempotency key. */
     bool is_webhook;       /* An inbox has admitted it. */

@@ -988,7 +988,7 @@ export interface paths {
         };
         /**
          * Download a backup
-         * @description Streams this node's whole state, as of the start of the download. The file holds payloads, secrets and credentials unencrypted. Only a complete download can be restored, which `postoffice backup` and `postoffice check` verify. A backup that breaks off lacks its last chunk; over HTTP/1.0 and HTTP/2 it is reset.
+         * @description Streams this node's whole state, as of the start of the download. A follower first catches up with the leader, and returns 503 if it cannot. A node that knows no leader adds the header `postoffice-warning`, because its state may be old. The file holds payloads, secrets and credentials unencrypted. Only a complete download can be restored, which `postoffice backup` and `postoffice check` verify. A backup that breaks off lacks its last chunk; over HTTP/1.0 and HTTP/2 it is reset.
          */
         get: operations["getBackup"];
         put?: never;
