@@ -8,6 +8,7 @@ import pytest
 from cluster import PATIENT
 from marks import release_only
 from node import run_program, wait_until
+from puller import metric
 from receiver import fail, ok
 from steps.delivery import used_bytes
 from steps.storage import on_small_disks
@@ -107,3 +108,38 @@ def test_the_low_disk_of_a_minority_costs_little_history_and_none_once_it_is_dow
         leader.message(leader.publish("x" * 900_000, quiet=True)["id"])
     time.sleep(2)
     assert leader.get(f"/api/messages/{ids[20]}").status == 200
+
+
+@NIGHTLY
+@pytest.mark.long
+@pytest.mark.on_disk
+def test_a_member_that_stays_away_returns_to_a_store_that_takes_most_of_its_disk(
+    volumes, new_cluster, seed
+):
+    def publish_until(condition, what):
+        def step():
+            topic = seed.choice(["orders", "other"])
+            leader.publish_many(["x" * seed.randint(100_000, 400_000)] * 8, topic)
+            time.sleep(0.1)
+            return condition()
+
+        wait_until(step, what, 3 * LONG)
+
+    # The 15 % that a level store leaves free must hold the next segment of the log.
+    disks = on_small_disks(volumes, 1, 2, 3, size=1300 * MIB)
+    cluster = new_cluster(*PATIENT, "--retention-min=1s", make=disks)
+    leader = cluster.wait_leader()
+    absent = seed.choice(cluster.others(leader))
+    make_topics(leader, "http://127.0.0.1:1/")
+    leader.topic("waiting")
+    leader.publisher("http://127.0.0.1:1/", "waiting", active=False)
+    waiting = leader.publish_many(range(10), "waiting")
+    publish_until(lambda: metric(leader, "retention_seconds") < 3600, "the store is level")
+    seed.choice([absent.kill, absent.stop])()
+    publish_until(lambda: "that absent members lack" in leader.log(), "the log is cut")
+    absent.start(wait=False)
+    publish_until(absent.ready, "the member is back")
+    absent.wait_log("deleting this node's outdated state")
+    cluster.wait_agreement()
+    for each in waiting:
+        assert absent.get(f"/api/messages/{each}?consistency=local").status == 200
