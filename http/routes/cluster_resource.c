@@ -100,6 +100,8 @@ void cluster_get(struct request *request)
     json_member_u64(&json, "commit_index", status.commit_index);
     json_member_u64(&json, "level", status.level);
     json_member_boolean(&json, "level_held", status.level_held);
+    json_member_u64(&json, "store_used_bytes", status.store_used_bytes);
+    json_member_u64(&json, "store_limit_bytes", status.store_limit_bytes);
     if (status.retention_min_seconds != 0) {
         json_member_u64(&json, "retention_seconds", status.retention_seconds);
         json_member_u64(&json, "retention_min_seconds", status.retention_min_seconds);

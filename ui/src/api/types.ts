@@ -3229,6 +3229,16 @@ export interface components {
             level_held: boolean;
             /**
              * Format: int64
+             * @description The size of this node's store, without its free pages.
+             */
+            store_used_bytes?: number;
+            /**
+             * Format: int64
+             * @description This node's `--max-store-bytes`. Messages are refused at 90 % of it.
+             */
+            store_limit_bytes?: number;
+            /**
+             * Format: int64
              * @description Only with `--retention-min`: the default retention that is in effect.
              */
             retention_seconds?: number;

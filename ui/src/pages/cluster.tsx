@@ -106,6 +106,26 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
     )
 }
 
+/** The store against --max-store-bytes, which it can reach long before a disk is full. */
+function StoreLimit(props: { cluster: Cluster }) {
+    const { store_used_bytes: used, store_limit_bytes: limit, retention_min_seconds: minimum } = props.cluster
+    if (used === undefined || limit === undefined) return null
+    const space = limit * 0.9
+    const warning = space * (minimum === undefined ? 0.75 : 0.9) // The marks of the problem disk_low.
+    return (
+        <section aria-labelledby="store">
+            <div class="head">
+                <h2 id="store">Store</h2>
+            </div>
+            <meter aria-label="Use of the store's limit" value={used} max={limit} high={warning} />
+            <p class="soft">
+                The store uses {bytes(used)} of its limit of {bytes(limit)}. Messages are refused from {bytes(space)} on, or
+                earlier if the disks are full.
+            </p>
+        </section>
+    )
+}
+
 function Leaders() {
     const history = useResource<Page<Happened>>('api/history', { type: 'leader', limit: leadersShown }, {
         on: ['leader'],
@@ -259,6 +279,7 @@ export function ClusterPage() {
                                         : ''}
                                 </p>
                             </section>
+                            <StoreLimit cluster={cluster} />
                             <div class="two">
                                 <Leaders />
                                 <section aria-labelledby="log">

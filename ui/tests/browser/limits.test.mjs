@@ -40,3 +40,13 @@ test('a replay says that it waits for space, and what it has missed', async (t) 
     await cluster.api('PATCH', '/api/topics/orders', { when_full: 'forget_settled' })
     await says(page, 'Missed up to 3 messages')
 })
+
+test('the cluster page shows the store against its limit', async (t) => {
+    const { cluster } = await startCluster(1, ['--max-store-bytes=16MiB'])
+    await cluster.api('POST', '/api/topics', { name: 'orders' })
+    await cluster.api('POST', '/api/bulk_messages', { topic: 'orders', payload: Array(4).fill('x'.repeat(850_000)) })
+    const page = await open(t, cluster.nodes[0].url, 'cluster')
+    await says(page, /The store uses 3\.\d+\sMiB of its limit of 16\sMiB/)
+    const share = await page.getByLabel("Use of the store's limit").evaluate((meter) => meter.value / meter.max)
+    assert.ok(share > 0.2 && share < 0.25)
+})
