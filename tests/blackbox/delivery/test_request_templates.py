@@ -7,6 +7,7 @@ from urllib.parse import quote
 import pytest
 
 from node import wait_until
+from puller import TARGET, poll
 from receiver import Reply, fail
 from steps.access import limited, new_token, patch
 from steps.cli import apply, good, run_at
@@ -85,6 +86,14 @@ def test_the_longest_url_and_header_arrive(orders, receiver, new_forward, way):
     orders.wait_backlog(1)
     [request] = receiver.arrived()
     assert request.path.endswith(f"/{path}") and request.headers["x-h"] == header
+
+
+def test_unfit_messages_cost_a_worker_no_polls(orders):
+    orders.publisher(TARGET, ordering="strict", **BOTH)
+    orders.publish_many([{}] * 20 + [{"v": 1}])
+    polls = (poll(orders, wait_seconds=20)["data"] for _ in range(5))
+    assert [each["path"] for each in next(filter(None, polls), [])] == ["/hook/1"]
+    assert orders.publisher_state(1)["dead"] == 20
 
 
 def test_a_missing_value_is_named_and_not_blamed_on_the_address(orders, receiver):
