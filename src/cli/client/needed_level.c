@@ -1,9 +1,12 @@
 #include "needed_level.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* Released commands send the options of lower levels unchecked, and scripts may rely on that. */
 enum { FIRST_CHECKED_LEVEL = 9 };
+/* A leader raises the level within a second of when it can. */
+enum { RETRIES = 12, RETRY_US = 100 * 1000 };
 
 static bool is_empty(const json_t *value)
 {
@@ -23,15 +26,34 @@ const struct option_info *needed_level_find(const struct option_table *table, co
     return newest;
 }
 
-/* Unlike /api/cluster, the session is open to every role. */
+static struct answer get(struct client *client, const char *path)
+{
+    return client_call(client,
+                       &(struct client_request){.method = "GET", .path = path, .any_body = true});
+}
+
+/* Unlike /api/cluster, the session is open to every role. But a node that has just started returns
+ * it before it knows the level. A list waits for a leader, as the change itself would. */
+static struct answer wait_for_level(struct client *client, uint32_t level)
+{
+    for (int retries = 0;; retries++) {
+        struct answer answer = get(client, "/api/session");
+        if (json_object_get(answer.json, "level") == NULL ||
+            json_count_of(answer.json, "level") >= level || retries == RETRIES)
+            return answer;
+        answer = get(client, "/api/topics?limit=1");
+        if (answer.status != 200)
+            return answer;
+        usleep(RETRY_US);
+    }
+}
+
 bool needed_level_check(const struct invocation *invocation, const struct option_info *newest)
 {
     if (newest == NULL)
         return true;
     struct client *client = client_new(invocation);
-    struct answer answer = client_call(
-        client,
-        &(struct client_request){.method = "GET", .path = "/api/session", .any_body = true});
+    struct answer answer = wait_for_level(client, newest->level);
     bool is_reached = answer.status == 200 && json_count_of(answer.json, "level") >= newest->level;
     if (answer.status != 200)
         client_report(client, invocation, &answer);

@@ -1,9 +1,11 @@
 """No option of the newest level reaches a cluster that is below it."""
 
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
 
+from cluster import Cluster
 from steps.access import command, new_token
 from steps.cli import apply, good
 from steps.upgrade import FOLDER, held_node, needs_released
@@ -42,6 +44,23 @@ def test_the_command_line_changes_nothing_below_the_level(new_node, tmp_path, cl
         ):
             assert done.returncode == 1 and "needs feature level 9" in done.stderr, done
     assert good(command(node, "export")) == before
+
+
+def test_the_command_line_waits_for_the_level_of_a_new_cluster(new_cluster, tmp_path):
+    cluster = Cluster()
+    new_cluster.clusters.append(cluster)
+    first = cluster.nodes[0]
+    file = {"topics": [{"name": "orders"}], "publishers": [{**PUBLISHER, "path_template": "/a"}]}
+    first.start(wait=False)
+    first.wait_log("node: started")
+    with ThreadPoolExecutor() as pool:
+        applying = pool.submit(apply, first, tmp_path, file)
+        wait([applying], timeout=0.5)
+        for node in cluster.nodes[1:]:
+            node.start(wait=False)
+        done = applying.result()
+    # A busy machine may take longer for the election than any request waits.
+    assert done.returncode == 0 or "answered 503" in done.stderr, done
 
 
 def test_the_api_refuses_them_below_the_level(new_node, tmp_path):
