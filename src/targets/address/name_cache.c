@@ -134,10 +134,29 @@ void name_addresses_unreachable(struct name_addresses *addresses, const struct i
         addresses->unreachable_until_ms[index] = now_ms + NAME_UNREACHABLE_MS;
 }
 
-void name_addresses_leave(struct name_addresses *addresses, const struct ip_address *address,
-                          uint64_t now_ms)
+static bool prefers_another(const struct name_addresses *addresses,
+                            const struct ip_address *address)
 {
-    if (addresses->has_preferred && !ip_address_equal(address, &addresses->preferred))
+    return addresses->has_preferred && !ip_address_equal(address, &addresses->preferred) &&
+           index_of(addresses, &addresses->preferred) < addresses->count;
+}
+
+void name_addresses_end_errors(struct name_addresses *addresses, const struct ip_address *address)
+{
+    if (addresses->errors == NAME_ERRORS_MAX)
+        name_addresses_worked(addresses, address);
+    if (!prefers_another(addresses, address))
+        addresses->errors = 0;
+}
+
+void name_addresses_count_error(struct name_addresses *addresses, const struct ip_address *address,
+                                uint64_t now_ms)
+{
+    if (prefers_another(addresses, address))
+        return;
+    if (addresses->errors < NAME_ERRORS_MAX)
+        addresses->errors++;
+    if (addresses->errors < NAME_ERRORS_MAX)
         return;
     uint32_t index = index_of(addresses, address);
     for (uint32_t step = 1; step <= addresses->count; step++) {

@@ -33,6 +33,7 @@ enum {
     /* How long a name without addresses need not be looked up by those who can do without them. */
     NAME_UNKNOWN_MS = 30 * 1000,
     NAME_UNREACHABLE_MS = 60 * 1000, /* How long an address that did not connect gets no turn. */
+    NAME_ERRORS_MAX = 5,             /* Fewer failed requests in a row may be bad messages. */
 };
 
 union name_address {
@@ -49,6 +50,7 @@ struct name_addresses {
     bool has_preferred;
     struct ip_address preferred; /* The last one that took a request, or the next if that failed. */
     uint32_t failures;           /* Of connections, since then. */
+    uint32_t errors;             /* Failed requests in a row, up to NAME_ERRORS_MAX. */
 };
 
 /* Writes the order in which to try them: the preferred one, then the others. These take
@@ -61,10 +63,13 @@ void name_addresses_failed(struct name_addresses *addresses, const struct ip_add
 /* Notes that this address did not connect, although a later one did. */
 void name_addresses_unreachable(struct name_addresses *addresses, const struct ip_address *address,
                                 uint64_t now_ms);
-/* Prefers the next address to one whose request has failed, unless another is preferred already.
- * Skips unreachable ones, or each refused message would cost the wait for a silent address. */
-void name_addresses_leave(struct name_addresses *addresses, const struct ip_address *address,
-                          uint64_t now_ms);
+/* Counts a failed request, unless another address is preferred already. From NAME_ERRORS_MAX on, each
+ * gives the next address its turn. Skips unreachable ones, or a run of refused messages would wait
+ * for a silent address again and again. */
+void name_addresses_count_error(struct name_addresses *addresses, const struct ip_address *address,
+                                uint64_t now_ms);
+/* Notes a response that does not blame this address. If they were taking turns, it is preferred. */
+void name_addresses_end_errors(struct name_addresses *addresses, const struct ip_address *address);
 
 struct name {
     char host[NAME_SIZE];

@@ -226,6 +226,12 @@ static void judge_target(struct http_call *call)
 
 /* ---- Calls ---- */
 
+static bool may_be_peers_failure(const struct http_exchange *exchange)
+{
+    uint16_t status = exchange->attempt.status;
+    return status == 0 || http_exchange_blames_peer(exchange, status);
+}
+
 /* Tells the resolver which address has worked, or that those which were tried have not. */
 static void note_addresses(const struct http_call *call)
 {
@@ -240,32 +246,36 @@ static void note_addresses(const struct http_call *call)
         name_addresses_failed(addresses, transfer->has_peer ? &transfer->peer : NULL);
         return;
     }
-    name_addresses_worked(addresses, &transfer->peer);
+    /* A late failure must not lead back to an address that was left. */
+    if (!may_be_peers_failure(exchange) || exchange->tried_count > 1 || !addresses->has_preferred)
+        name_addresses_worked(addresses, &transfer->peer);
     for (uint32_t i = 0;
          i < exchange->tried_count && !ip_address_equal(&exchange->tried[i], &transfer->peer); i++)
         name_addresses_unreachable(addresses, &exchange->tried[i], clock_ms());
 }
 
-/* Gives the target's next address its turn, if this one has taken the request and failed. Behind a
- * proxy, the proxy chooses the address. */
-static void leave_failing_address(const struct http_call *call)
+/* Tells the resolver how the request has ended at its address. Behind a proxy, the proxy chooses the
+ * address. */
+static void note_outcome(const struct http_call *call)
 {
     const struct http_exchange *exchange = &call->exchange;
-    uint16_t status = exchange->attempt.status;
-    bool has_failed = exchange->began && !exchange->stale && !exchange->not_sent &&
-                      (status == 0 || http_exchange_blames_peer(exchange, status));
-    if (!has_failed || !call->needs_lookup || exchange->proxy != NULL)
+    bool was_taken = exchange->began && !exchange->stale && !exchange->not_sent;
+    if (!was_taken || !call->needs_lookup || exchange->proxy != NULL)
         return;
     struct name_addresses *addresses = resolver_addresses(call->resolver, call->endpoint.host);
-    if (addresses != NULL)
-        name_addresses_leave(addresses, &exchange->transfer.peer, clock_ms());
+    if (addresses == NULL)
+        return;
+    if (may_be_peers_failure(exchange))
+        name_addresses_count_error(addresses, &exchange->transfer.peer, clock_ms());
+    else
+        name_addresses_end_errors(addresses, &exchange->transfer.peer);
 }
 
 static void on_ended(struct http_exchange *exchange)
 {
     struct http_call *call = container_of(exchange, struct http_call, exchange);
     note_addresses(call);
-    leave_failing_address(call);
+    note_outcome(call);
     call->done(call);
 }
 

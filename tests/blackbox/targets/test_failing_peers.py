@@ -232,29 +232,40 @@ def asking(names, request):
 
 
 @pytest.mark.parametrize("failure", [500, None])
-def test_the_next_address_follows_one_that_fails_on_a_kept_connection(asking, new_service, failure):
+def test_the_next_address_follows_one_that_keeps_failing(asking, new_service, failure):
     port = free_port()
-    sick = new_service(lambda _, payload: failure if payload else 200, host=HOSTS[0], port=port)
+    new_service(lambda _, payload: failure if payload else 200, host=HOSTS[0], port=port)
     healthy = new_service(lambda *_: 200, host=HOSTS[1], port=port)
-    asking.publisher(f"http://shop.test:{port}/", ordering="strict", seconds_timeout=4)
-    asking.publish_many(range(5))
-    wait_until(lambda: len(sick.pods + healthy.pods) >= 3, "it is retried")
-    assert sick.requests == [(1, 0), (1, 1)]
+    asking.publisher(f"http://shop.test:{port}/", seconds_timeout=2, seconds_retry=1)
+    asking.wait_state(asking.publish(0)["id"], "delivered")
+    asking.publish_many(range(1, 9))
     asking.wait_backlog(1)
+    assert {payload for _, payload in healthy.requests} == set(range(1, 9))
 
 
-def test_a_silent_address_gets_no_turn_after_a_failure(asking, names, new_service):
-    """Otherwise each refused message would cost the wait for it."""
+def test_bad_messages_do_not_drive_the_others_to_a_failing_address(asking, new_service):
+    port = free_port()
+    new_service(lambda _, payload: 404 if payload % 5 else 200, host=HOSTS[0], port=port)
+    sick = new_service(lambda *_: 404, host=HOSTS[1], port=port)
+    asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, dead_statuses=[404])
+    asking.publish_many(range(20))
+    asking.wait_backlog(1)
+    assert sick.requests == []
+
+
+def test_a_silent_address_gets_no_turn_after_failures(asking, names, new_service):
+    """Otherwise a run of refused messages would wait for it again and again."""
     names.addresses["shop.test"] = HOSTS[:2]
     port = free_port()
-    service = new_service(lambda _, payload: 404 if payload == 1 else 200, host=HOSTS[1], port=port)
+    new_service(lambda _, payload: 404 if payload else 200, host=HOSTS[1], port=port)
     with silent_port(HOSTS[0], port) as silent:
         asking.publisher(
             f"http://shop.test:{port}/", max_in_flight=1, seconds_timeout=4, dead_statuses=[404]
         )
         asking.wait_state(asking.publish(0)["id"], "delivered")
         light(silent)  # A request that went there now would time out.
-        last = asking.publish_many([1, 2])[-1]
+        asking.wait_state(asking.publish_many(range(1, 6))[-1], "dead")
+        time.sleep(1.1)  # The next failure closes its connection.
+        last = asking.publish_many([6, 0])[-1]
         [delivery] = asking.wait_state(last, "delivered")["deliveries"]
     assert [each["status"] for each in delivery["history"]] == [200]
-    assert service.pods[-1] != service.pods[-2]

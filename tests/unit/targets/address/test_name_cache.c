@@ -172,8 +172,8 @@ static uint32_t fail_a_round(struct name_addresses *addresses, uint64_t now_ms)
     for (uint32_t i = 0; i < addresses->count; i++) {
         struct ip_address failed = first_of(addresses);
         /* Requests that fail together use up one turn. */
-        name_addresses_leave(addresses, &failed, now_ms);
-        name_addresses_leave(addresses, &failed, now_ms);
+        name_addresses_count_error(addresses, &failed, now_ms);
+        name_addresses_count_error(addresses, &failed, now_ms);
         turns |= 1u << first_of(addresses).bytes[15];
     }
     return turns;
@@ -181,7 +181,7 @@ static uint32_t fail_a_round(struct name_addresses *addresses, uint64_t now_ms)
 
 static void check_turns(uint32_t count, uint32_t reachable)
 {
-    struct name name = {.addresses.count = count};
+    struct name name = {.addresses = {.count = count, .errors = NAME_ERRORS_MAX}};
     struct name_addresses reversed = {.count = count};
     for (uint32_t i = 0; i < count; i++) {
         char text[32];
@@ -205,6 +205,24 @@ static void test_failures_give_each_reachable_address_its_turn(void **state)
             check_turns(count, reachable);
 }
 
+static void test_only_a_run_of_errors_leaves_an_address_and_a_success_returns(void **state)
+{
+    struct name_addresses addresses = {.count = 2,
+                                       .at = {one("192.0.2.0").at[0], one("192.0.2.1").at[0]}};
+    const struct ip_address used = first_of(&addresses);
+    struct ip_address gone;
+    (void)state;
+    assert_true(ip_address_parse("192.0.2.9", &gone));
+    name_addresses_worked(&addresses, &gone);
+    for (uint32_t run = 2 * NAME_ERRORS_MAX; run > 0; run--) {
+        for (uint32_t i = 0; i < run; i++)
+            name_addresses_count_error(&addresses, &used, 0);
+        assert_int_equal(first_of(&addresses).bytes[15], run >= NAME_ERRORS_MAX);
+        name_addresses_end_errors(&addresses, &used);
+        assert_int_equal(first_of(&addresses).bytes[15], 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +234,7 @@ int main(void)
         cmocka_unit_test(test_invalid_names),
         cmocka_unit_test(test_names_without_addresses),
         cmocka_unit_test(test_failures_give_each_reachable_address_its_turn),
+        cmocka_unit_test(test_only_a_run_of_errors_leaves_an_address_and_a_success_returns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
