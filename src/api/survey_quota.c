@@ -1,8 +1,11 @@
 /* The way out of a store that is full of settled messages: a quota for the topic that has the most.
  *
  * It is offered only where it removes nothing that anybody waits for. So the topic has
- * WHEN_FULL_FORGET_SETTLED, a publisher and no link, and the quota is above its unsettled bytes. */
+ * WHEN_FULL_FORGET_SETTLED, a publisher, no link and no waiting replay, and the quota is above its
+ * unsettled bytes. */
 #include "survey.h"
+
+#include "storage/query/query_replay.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
@@ -29,19 +32,35 @@ void survey_prepare_quota(struct survey *survey)
                              .wanted_bytes = used - space / 100 * WANTED_PERCENT};
 }
 
+/* Finds out whether a link or a replay may yet send the topic's settled messages. */
+static int is_needed(struct view *view, const struct topic *topic, uint32_t *work, bool *ret_needed,
+                     struct error *error)
+{
+    struct arena arena = {0};
+    struct replay_needs needs = {0};
+    int rc = query_topic_has_link(view, topic, ret_needed, error);
+    if (rc == 0)
+        rc = query_replay_needs(view, &arena, &needs, error);
+    for (uint32_t i = 0; i < needs.count; i++)
+        *ret_needed |= needs.all[i].topic_id == topic->id;
+    *work -= (uint32_t)MIN(*work, needs.rows);
+    arena_close(&arena);
+    return rc;
+}
+
 int survey_rank_quota(struct survey *survey, struct view *view, const struct topic *topic,
                       struct error *error)
 {
     struct quota_offer *offer = &survey->quota;
     const struct held *held = table_get(&survey->held, topic->id);
     uint64_t unsettled = topic->bytes;
-    bool has_link;
+    bool needed;
     if (offer->work <= (held != NULL ? held->most : 0) || topic->publishers == 0 ||
         topic->options.when_full != WHEN_FULL_FORGET_SETTLED ||
         topic->bytes <= MAX(offer->least_bytes, offer->settled_bytes))
         return 0;
-    int rc = query_topic_has_link(view, topic, &has_link, error);
-    if (rc == 0 && !has_link)
+    int rc = is_needed(view, topic, &offer->work, &needed, error);
+    if (rc == 0 && !needed)
         rc = query_unsettled_bytes(view, topic, &offer->work, &unsettled, error);
     uint64_t settled = topic->bytes - unsettled;
     uint64_t freed = MIN(offer->wanted_bytes, settled - settled / KEPT_SHARE);
