@@ -107,6 +107,7 @@ struct naive_cell {
     uint64_t key; /* Of an ordered one. */
     uint64_t due_ms;
     uint64_t since_ms;
+    uint64_t settled_ms; /* Before replays repeated it; 0: it is no repetition. */
     uint32_t try_count;
     struct naive_try *tries; /* All that were ever made. */
     /* What a cancel of the replay `counts_for` brings back; NAIVE_UNSEEN: nothing. */
@@ -209,6 +210,7 @@ struct naive {
     bool has_level_5;
     bool has_level_6;
     bool has_level_7;
+    bool has_level_9;
     struct arena texts;
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];

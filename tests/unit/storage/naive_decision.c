@@ -12,6 +12,7 @@ static void to_waiting(struct naive *naive, struct naive_cell *cell)
     cell->holds = 0;
     cell->due_ms = naive->proposed_ms;
     cell->since_ms = naive->clock_ms;
+    cell->settled_ms = 0;
 }
 
 /* The request names the replay, which does not count the message again. */
@@ -466,7 +467,10 @@ static bool again(struct naive *naive, struct naive_publisher *publisher, uint32
     cell->ordered = false;
     cell->replay_id = replay_id;
     cell->counts_for = replay_id;
+    uint64_t settled_ms = cell->settled_ms != 0 ? cell->settled_ms : cell->since_ms;
     to_waiting(naive, cell);
+    if (naive->has_level_9 && former.status != NAIVE_DEAD && former.status != NAIVE_AMBIGUOUS)
+        cell->settled_ms = former.status == NAIVE_FILTERED ? 1 : settled_ms;
     cell->budget_from = cell->attempts;
     if (naive->has_level_7)
         cell->former = former;

@@ -88,6 +88,7 @@ static bool replays_equal(const struct comparison *c)
              want->detailed ? want->ambiguous : 0);
         SAME("replay discarded", got[i].id, 0, got[i].discarded,
              want->detailed ? want->discarded : 0);
+        SAME("replay missed", got[i].id, 0, got[i].missed, want->detailed ? want->missed : 0);
         SAME("replay cursor", got[i].id, 0, got[i].cursor, want->cursor);
         SAME("replay upto", got[i].id, 0, got[i].upto, want->upto);
         SAME("replay ended", got[i].id, 0, got[i].ended_ms, want->ended_ms);

@@ -20,19 +20,25 @@ static uint32_t publishers_of(const struct naive *naive, uint32_t topic_id)
     return count;
 }
 
-static bool is_done(const struct naive *naive, const struct naive_cell *cell, uint64_t cutoff_ms)
+struct cutoff {
+    uint64_t ms;
+    bool early; /* A replay's repetition does not count. */
+};
+
+static bool is_done(const struct naive *naive, const struct naive_cell *cell, struct cutoff cutoff)
 {
     bool settled = cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED ||
                    (cell->status == NAIVE_DEAD && naive->twist == TWIST_DEAD_EXPIRES);
-    return (settled && cell->since_ms <= cutoff_ms) || cell->status == NAIVE_FILTERED ||
+    uint64_t since_ms = cutoff.early && cell->settled_ms != 0 ? cell->settled_ms : cell->since_ms;
+    return (settled && since_ms <= cutoff.ms) || cell->status == NAIVE_FILTERED ||
            (cell->status == NAIVE_PARKED && naive->twist == TWIST_PARKED_EXPIRES);
 }
 
-static bool nobody_needs(const struct naive *naive, uint64_t position, uint64_t cutoff_ms)
+static bool nobody_needs(const struct naive *naive, uint64_t position, struct cutoff cutoff)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
         if (is_for(naive, id, position) && !naive_is_unwanted(naive, id, position) &&
-            !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms))
+            !is_done(naive, &naive->publishers[id].cells[position], cutoff))
             return false;
     return true;
 }
@@ -71,13 +77,13 @@ static bool is_behind(const struct naive *naive, uint32_t id, uint32_t topic_id,
 
 /* Returns whether a publisher has yet to examine it, and retention cannot do that for it. */
 static bool awaits_turn(const struct naive *naive, uint64_t choosy, uint64_t position,
-                        uint64_t cutoff_ms)
+                        struct cutoff cutoff)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
         if (is_for(naive, id, position) && position >= naive->publishers[id].next &&
             (choosy >> id & 1) == 0 &&
             (!naive->has_level_5 || naive->twist == TWIST_DISCARDED_AWAITS_TURN ||
-             !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms)))
+             !is_done(naive, &naive->publishers[id].cells[position], cutoff)))
             return true;
     return false;
 }
@@ -100,9 +106,10 @@ static bool is_old(const struct naive_message *message, uint64_t cutoff_ms)
 bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms)
 {
     const struct naive_message *message = &naive->messages[id];
+    const struct cutoff cutoff = {.ms = cutoff_ms};
     return message->position != 0 && is_old(message, cutoff_ms) &&
-           nobody_needs(naive, message->position, cutoff_ms) &&
-           !awaits_turn(naive, 0, message->position, cutoff_ms) &&
+           nobody_needs(naive, message->position, cutoff) &&
+           !awaits_turn(naive, 0, message->position, cutoff) &&
            !is_behind_others(naive, 0, message->topic_id, message->position);
 }
 
@@ -135,22 +142,35 @@ struct step {
     struct command_result result;
 };
 
-static void look_at(struct naive *naive, struct step *step, uint64_t position, uint64_t cutoff_ms)
+static void count_missed(struct naive *naive, uint32_t topic_id, uint64_t position)
+{
+    for (uint32_t id = 1; id <= naive->replay_count; id++) {
+        struct replay *job = &naive->replays[id];
+        const struct naive_publisher *publisher = naive_find(naive, job->publisher_id);
+        job->missed += publisher != NULL && publisher->topic_id == topic_id &&
+                       job->state == REPLAY_RUNNING && replay_repeats_settled(job) &&
+                       position >= job->cursor && position <= job->upto;
+    }
+}
+
+static void look_at(struct naive *naive, struct step *step, uint64_t position, struct cutoff cutoff)
 {
     struct naive_message *message = &naive->messages[naive->at[position]];
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
         if (is_for(naive, id, position) && position >= naive->publishers[id].next &&
-            is_done(naive, &naive->publishers[id].cells[position], cutoff_ms) && !step->waits[id])
+            is_done(naive, &naive->publishers[id].cells[position], cutoff) && !step->waits[id])
             naive->publishers[id].next = position + 1;
         else if (position >= naive->publishers[id].next)
             step->waits[id] = true;
-    if (!nobody_needs(naive, position, cutoff_ms) ||
+    if (!nobody_needs(naive, position, cutoff) ||
         (step->command->mode == EXPIRE_DISCARDED &&
          !somebody_has(naive, position, NAIVE_DISCARDED))) {
         step->skipped++;
         return;
     }
     naive_remove(naive, position);
+    if (cutoff.early)
+        count_missed(naive, message->topic_id, position);
     step->result.count++;
     step->freed += message->size;
 }
@@ -158,7 +178,8 @@ static void look_at(struct naive *naive, struct step *step, uint64_t position, u
 static void run(struct naive *naive, struct step *step, uint64_t from)
 {
     const struct command_expire *expire = step->command;
-    uint64_t cutoff_ms = expire->mode == EXPIRE_OLD ? expire->cutoff_ms : UINT64_MAX;
+    const struct cutoff cutoff = {expire_is_by_age(expire->mode) ? expire->cutoff_ms : UINT64_MAX,
+                                  expire->mode == EXPIRE_EARLY};
     bool drops = expire->mode == EXPIRE_EXCESS &&
                  naive->topics[expire->topic_id].when_full == WHEN_FULL_DROP_OLDEST;
     uint32_t each = 1 + publishers_of(naive, expire->topic_id);
@@ -182,10 +203,10 @@ static void run(struct naive *naive, struct step *step, uint64_t from)
         looked++;
         if (drops && naive->twist != TWIST_NOTHING_DROPPED)
             step->result.dropped += naive_drop(naive, p);
-        if (!is_old(&naive->messages[naive->at[p]], cutoff_ms) ||
-            awaits_turn(naive, choosy, p, cutoff_ms))
+        if (!is_old(&naive->messages[naive->at[p]], cutoff.ms) ||
+            awaits_turn(naive, choosy, p, cutoff))
             return;
-        look_at(naive, step, p, cutoff_ms);
+        look_at(naive, step, p, cutoff);
     }
 }
 
@@ -265,7 +286,7 @@ static void make_room(struct naive *naive, struct room *room, struct command_res
         return;
     for (uint64_t p = 1; p <= naive->sequence && room->bytes > goal; p++)
         if (is_kept(naive, room->topic_id, p) && publishers_of(naive, room->topic_id) > 0 &&
-            nobody_needs(naive, p, UINT64_MAX))
+            nobody_needs(naive, p, (struct cutoff){.ms = UINT64_MAX}))
             choose(naive, room, p);
     if (topic->when_full == WHEN_FULL_DROP_OLDEST && naive->twist != TWIST_NOTHING_DROPPED)
         choose_needed(naive, room);
@@ -287,13 +308,13 @@ struct command_result naive_expire(struct naive *naive, const struct command_exp
     struct step step = {.command = expire, .result = naive_answer(naive, 0)};
     if (topic == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
-    if (expire->mode == EXPIRE_OLD &&
+    if (expire_is_by_age(expire->mode) &&
         (expire->cutoff_ms > naive->clock_ms ||
          (naive->clock_ms - expire->cutoff_ms) / 1000 < topic->retention_seconds))
         return naive_answer(naive, ERR_INVALID);
     step.result.id = expire->topic_id;
     step.result.topic_id = expire->topic_id;
-    if (expire->mode >= EXPIRE_EXCESS && naive->has_level_6) {
+    if (expire_is_by_quota(expire->mode) && naive->has_level_6) {
         struct room room = {.topic_id = expire->topic_id,
                             .dropping = expire->mode == EXPIRE_DROPPING,
                             .request_bytes = expire->room_bytes};

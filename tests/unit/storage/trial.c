@@ -276,6 +276,8 @@ static void do_expire(struct trial *trial)
         .cutoff_ms = clock - below(trial, 4000)};
     if (expire.cutoff_ms > clock || below(trial, 20) == 0)
         expire.cutoff_ms = clock + 1;
+    if (trial->naive->has_level_9 && expire.cutoff_ms % 2 == 0)
+        expire.mode = EXPIRE_EARLY;
     if (trial->naive->has_level_5 && below(trial, 2) == 0) {
         expire.mode = below(trial, 3) == 0 ? EXPIRE_DISCARDED : EXPIRE_EXCESS;
         expire.room_bytes = below(trial, 30000);
