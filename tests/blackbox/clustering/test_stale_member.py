@@ -7,9 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import openapi
+from cluster import standing_still
 from node import ROOT, run_program, wait_until
 from steps.access import bearer, holder, new_token
-from steps.behind import has, leave_free, on_own_disk, strand
+from steps.behind import drop_log, has, leave_free, on_own_disk, strand
 from steps.process import lives
 from volume import MIB
 
@@ -120,6 +121,20 @@ def test_a_member_without_a_leader_serves_a_backup_with_a_warning(three, new_nod
     assert b"personal" in file.read_bytes()
     done = backup(file, node, new_node())
     assert (done.returncode, done.stderr) == (0, "") and b"personal" not in file.read_bytes()
+
+
+@pytest.mark.long
+def test_a_ready_member_turns_unready_while_it_is_behind(three):
+    node = three.nodes[2]
+    leave_free(node, MIB // 2)
+    assert node.ready()
+    with standing_still(node):
+        for _ in range(2):  # The first message still reaches its socket.
+            drop_log(three)
+    node.wait_log("too little space")
+    assert not node.ready()
+    leave_free(node, 1024 * MIB)
+    wait_until(node.ready, "it is rebuilt")
 
 
 @pytest.mark.sanitize

@@ -34,11 +34,15 @@ def has(node, message):
 def strand(cluster):
     """Stops the third node, and drops the log that it then misses. Returns a message that it
     lacks. The cluster must have the topic `orders`."""
-    *others, away = cluster.nodes
     cluster.wait_agreement()
-    assert away.stop() == 0
-    missed = cluster.wait_leader().publish("missed")["id"]
-    cluster.wait_agreement()
+    assert cluster.nodes[2].stop() == 0
+    return drop_log(cluster)
+
+
+def drop_log(cluster):
+    """The same while the third node is away for another reason."""
+    others = cluster.nodes[:2]
+    missed = cluster.wait_leader(among=others).publish("missed")["id"]
     for node in others:
         wait_until(lambda: has(node, missed), "its store has the message")  # noqa: B023
     for node in others:
@@ -47,7 +51,7 @@ def strand(cluster):
         assert done.returncode == 0, done
     for node in others:
         node.start(wait=False)
-    cluster.wait_leader()
+    cluster.wait_leader(among=others)
     return missed
 
 
