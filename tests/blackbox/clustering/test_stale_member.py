@@ -127,6 +127,8 @@ def test_a_member_without_a_leader_serves_a_backup_with_a_warning(three, new_nod
 def test_a_ready_member_turns_unready_while_it_is_behind(three):
     node = three.nodes[2]
     leave_free(node, MIB // 2)
+    for other in three.others(node):  # Ten seconds without a leader would make it unready, too.
+        other.flags.append("--election-timeout-ms=500")
     assert node.ready()
     with standing_still(node):
         for _ in range(2):  # The first message still reaches its socket.

@@ -265,6 +265,24 @@ static void do_release(struct trial *trial)
     expect(trial, naive_release(trial->naive, &release));
 }
 
+/* Chance rarely puts a cutoff between a delivery and its repetition by a replay. */
+static void aim_at_repetition(const struct naive *naive, struct command_expire *expire)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++) {
+        const struct naive_publisher *publisher = &naive->publishers[id];
+        for (uint64_t p = 1; publisher->exists && p <= naive->sequence; p++) {
+            const struct naive_cell *cell = &publisher->cells[p];
+            if (cell->settled_ms != 0 && !naive->messages[naive->at[p]].gone &&
+                naive_has_expired(naive, naive->at[p], UINT64_MAX))
+                *expire = (struct command_expire){.topic_id = publisher->topic_id,
+                                                  .from = p,
+                                                  .upto = UINT64_MAX,
+                                                  .cutoff_ms = cell->since_ms - 1,
+                                                  .mode = EXPIRE_EARLY};
+        }
+    }
+}
+
 static void do_expire(struct trial *trial)
 {
     uint32_t topic = any_topic(trial);
@@ -276,7 +294,8 @@ static void do_expire(struct trial *trial)
         .cutoff_ms = clock - below(trial, 4000)};
     if (expire.cutoff_ms > clock || below(trial, 20) == 0)
         expire.cutoff_ms = clock + 1;
-    if (trial->naive->has_level_9 && expire.cutoff_ms % 2 == 0)
+    bool is_early = trial->level >= 9 && trial->naive->has_level_9 && expire.cutoff_ms % 2 == 0;
+    if (is_early)
         expire.mode = EXPIRE_EARLY;
     if (trial->naive->has_level_5 && below(trial, 2) == 0) {
         expire.mode = below(trial, 3) == 0 ? EXPIRE_DISCARDED : EXPIRE_EXCESS;
@@ -288,6 +307,8 @@ static void do_expire(struct trial *trial)
     }
     if (below(trial, 8) == 0)
         expire.from = below(trial, (uint32_t)trial->naive->sequence + 1);
+    if (is_early)
+        aim_at_repetition(trial->naive, &expire);
     command_expire_encode(&trial->entry, trial->now_ms, &expire);
     expect(trial, naive_expire(trial->naive, &expire));
 }
