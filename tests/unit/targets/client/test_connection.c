@@ -262,7 +262,7 @@ static void test_one_connection_carries_all(void **state)
     (void)state;
     struct receiver receiver = {
         .steps = {{.answer = OK},
-                  {.answer = "HTTP/1.1 500 Oh\r\nTransfer-Encoding: chunked\r\n"
+                  {.answer = "HTTP/1.1 422 Oh\r\nTransfer-Encoding: chunked\r\n"
                              "\r\n4\r\noops\r\n0\r\n\r\n",
                    .bytewise = true},
                   {.answer = "HTTP/1.1 100 Continue\r\n\r\n" OK},
@@ -272,7 +272,7 @@ static void test_one_connection_carries_all(void **state)
     post(&sender);
     expect(&sender, TARGET_ATTEMPTED, 200);
     post(&sender);
-    expect(&sender, TARGET_ATTEMPTED, 500);
+    expect(&sender, TARGET_ATTEMPTED, 422);
     post_to(&sender, "/other", 3 << 20, false);
     expect(&sender, TARGET_ATTEMPTED, 200);
     post_to(&sender, "/hook", 10, true);
