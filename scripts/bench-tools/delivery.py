@@ -107,7 +107,7 @@ def measure_templates(node: Node, messages: int) -> None:
     receiver = FastReceiver(node.place)
     try:
         sides = []
-        for topic, more in (("fixed", {}), ("filled", templates)):
+        for topic, more in (("fixed", dict.fromkeys(templates)), ("filled", templates)):
             add_topic(node, topic)
             made = add_publisher(node, topic, receiver.url(), max_in_flight=IN_FLIGHT, **more)
             sides.append((topic, made))

@@ -19,7 +19,7 @@ static size_t count_of(struct slice text, char byte)
     for (size_t i = 0; i < text.length; i++) {
         if (i + 1 < text.length && memcmp(text.data + i, is_inside ? "}}" : "{{", 2) == 0)
             is_inside = !is_inside;
-        count += !is_inside && text.data[i] == byte;
+        count += !is_inside && text.data[i] == (uint8_t)byte;
     }
     return count;
 }
