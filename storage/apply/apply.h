@@ -161,9 +161,10 @@ int delivery_discard(struct store *store, struct publisher_state *publisher, uin
 /* Cancels the replays of deleted publishers. Reads all replays that are kept: call it once a
  * command, however many publishers it deletes. */
 int replays_cancel(struct store *store, struct error *error);
-/* Counts the removed messages in each replay that had yet to examine them. Reads all replays, too. */
-struct expiry;
-int replays_count_missed(struct store *store, const struct expiry *expiry, struct error *error);
+/* Counts the removed messages in each replay that had yet to examine them. Reads all replays, too,
+ * unless the topic is known to have none. */
+int replays_count_missed(struct store *store, struct topic_state *topic,
+                         const struct expired *messages, uint32_t count, struct error *error);
 
 /* Removes messages and the rows that map their ids to positions. Sorts the ids. *ret_bytes may be
  * NULL. apply_purge.c. */

@@ -294,6 +294,8 @@ static int remove_range(struct store *store, struct topic_state *topic, struct e
         pass_discarded(store, expiry);
     if (rc == 0 && expiry->count > 0)
         rc = topic_remove(store, topic, expiry->expired, expiry->count, false, result, error);
+    if (rc == 0)
+        rc = replays_count_missed(store, topic, expiry->expired, expiry->count, error);
     return rc == 0 && expiry->count > 0 ? change_add_expired(store, topic, expiry->count, error)
                                         : rc;
 }
@@ -365,13 +367,12 @@ static bool cutoff_allowed(const struct store *store, const struct topic_state *
     return (now_ms - cutoff_ms) / 1000 >= options.retention_seconds;
 }
 
-static int note_early(struct store *store, const struct expiry *expiry, struct error *error)
+static void note_early(struct store *store, const struct expiry *expiry)
 {
     struct global_row *global = &store->global;
     bool clock_went_back = global->early_cutoff_ms > global->clock_ms;
     if (expiry->cutoff_ms > global->early_cutoff_ms || clock_went_back)
         global->early_cutoff_ms = expiry->cutoff_ms;
-    return replays_count_missed(store, expiry, error);
 }
 
 int apply_expire(struct store *store, const struct command *command, struct command_result *result,
@@ -396,7 +397,7 @@ int apply_expire(struct store *store, const struct command *command, struct comm
     if (prepare(store, topic, &decoded, &expiry))
         rc = remove_range(store, topic, &expiry, result, error);
     if (rc == 0 && expiry.early && expiry.count > 0)
-        rc = note_early(store, &expiry, error);
+        note_early(store, &expiry);
     result->count = expiry.count;
     result->position = expiry.next;
     return rc;

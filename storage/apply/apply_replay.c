@@ -47,9 +47,18 @@ static int job_get(struct store *store, uint32_t id, struct replay *ret_job, str
     return rc;
 }
 
+static uint32_t topic_of(struct store *store, const struct replay *job)
+{
+    const struct publisher_state *publisher = machine_publisher(store, job->publisher_id);
+    return publisher != NULL ? publisher->topic_id : 0;
+}
+
 static int job_put(struct store *store, struct replay *job, struct error *error)
 {
     struct key key = key_of_u32(job->id);
+    struct topic_state *topic = machine_topic(store, topic_of(store, job));
+    if (topic != NULL)
+        topic->has_no_replay = false;
     if (job->state == REPLAY_RUNNING && job->cursor > job->upto && job->done == job->matched)
         job->state = REPLAY_DONE;
     if (job->state != REPLAY_RUNNING && job->ended_ms == 0)
@@ -238,12 +247,6 @@ int apply_replay_cancel(struct store *store, const struct command *command,
     return job_put(store, &job, error);
 }
 
-static uint32_t topic_of(struct store *store, const struct replay *job)
-{
-    const struct publisher_state *publisher = machine_publisher(store, job->publisher_id);
-    return publisher != NULL ? publisher->topic_id : 0;
-}
-
 /* Finds the topic's next running replay above the id. Topic 0 stands for publishers that are gone.
  * Errors: ERR_END. */
 static int next_running(struct store *store, uint32_t topic_id, uint32_t id, struct replay *ret_job,
@@ -287,20 +290,26 @@ int replays_cancel(struct store *store, struct error *error)
     return rc == ERR_END ? 0 : rc;
 }
 
-int replays_count_missed(struct store *store, const struct expiry *expiry, struct error *error)
+int replays_count_missed(struct store *store, struct topic_state *topic,
+                         const struct expired *messages, uint32_t count, struct error *error)
 {
     struct replay job = {0};
+    bool has_replay = false;
     int rc = 0;
-    while (rc == 0 && (rc = next_running(store, expiry->topic_id, job.id, &job, error)) == 0) {
+    if (store->level < FEATURE_LEVEL_EARLY || topic->has_no_replay || count == 0)
+        return 0;
+    while (rc == 0 && (rc = next_running(store, topic->id, job.id, &job, error)) == 0) {
         uint32_t missed = 0;
-        for (uint32_t i = 0; i < expiry->count; i++) {
-            uint64_t position = expiry->expired[i].position;
+        has_replay = true;
+        for (uint32_t i = 0; i < count; i++) {
+            uint64_t position = messages[i].position;
             missed += position >= job.cursor && position <= job.upto;
         }
         job.missed += missed;
         if (missed > 0 && replay_repeats_settled(&job))
             rc = job_put(store, &job, error);
     }
+    topic->has_no_replay = rc == ERR_END && !has_replay;
     return rc == ERR_END ? 0 : rc;
 }
 

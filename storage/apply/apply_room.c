@@ -26,7 +26,9 @@ static int carry_out(struct store *store, struct topic_state *topic, const struc
 {
     /* Dropping settles only deliveries whose messages go. */
     const struct ranges needed = topic->row.needed;
-    int rc = remove_part(store, topic, room, false, result, error);
+    int rc = replays_count_missed(store, topic, room->messages, room->count, error);
+    if (rc == 0)
+        rc = remove_part(store, topic, room, false, result, error);
     if (rc == 0)
         rc = remove_part(store, topic, room, true, result, error);
     topic->row.needed = needed;

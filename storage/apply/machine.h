@@ -37,8 +37,9 @@ struct topic_state {
     enum when_full when_full;
     TAILQ_HEAD(, publisher_state) publishers; /* Ascending by id. */
     struct flow_state flow;
-    bool flows;     /* It is in the store's `flowing`. */
-    bool uncounted; /* It is in the tally's `topics`. */
+    bool flows;         /* It is in the store's `flowing`. */
+    bool uncounted;     /* It is in the tally's `topics`. */
+    bool has_no_replay; /* A cache: none is running. False: unknown. */
     uint64_t counted_messages;
     uint64_t overdue_index;   /* The last entry that found too many due messages to release all. */
     uint64_t removable_index; /* The last entry that found too many removable ones to remove all. */

@@ -116,10 +116,10 @@ static void warn_of_missed(const json_t *data)
 {
     long long count = json_count_of(data, "missed");
     if (count > 0)
-        fprintf(stderr,
-                "warning: the replay missed up to %lld message%s, which --retention-min removed to "
-                "make space\n",
-                count, count == 1 ? "" : "s");
+        fprintf(
+            stderr,
+            "warning: the replay missed up to %lld message%s, which retention or a quota removed\n",
+            count, count == 1 ? "" : "s");
 }
 
 static void show_end(const json_t *data)

@@ -12,6 +12,7 @@ from puller import metric
 from receiver import fail, ok
 from steps.delivery import used_bytes
 from steps.storage import on_small_disks
+from steps.upgrade import wait_level
 from test_disk import leave_free
 from test_full_store import problems, replay
 from volume import MIB
@@ -143,3 +144,20 @@ def test_a_member_that_stays_away_returns_to_a_store_that_takes_most_of_its_disk
     cluster.wait_agreement()
     for each in waiting:
         assert absent.get(f"/api/messages/{each}?consistency=local").status == 200
+
+
+@pytest.mark.parametrize("limit", [{"retention_seconds": 1}, {"max_backlog_bytes": 10 * MIB}])
+def test_a_paced_replay_reports_what_its_topics_own_limit_removes(new_node, receiver, limit):
+    node = new_node(f"--max-store-bytes={LIMIT}", "--retention-min=1h")
+    wait_level(node)
+    make_topics(node, receiver.url)
+    history = make_history(node, 8000)
+    node.post("/api/publishers/1/pause")
+    state = replay(node, state="filtered")
+    wait_until(lambda: node.publisher_state(1)["backlog"] >= 1000, "the first ones are queued")
+    changed = node.request("PATCH", "/api/topics/orders", {"when_full": "forget_settled", **limit})
+    assert changed.status == 200, changed
+    wait_until(lambda: state()["missed"], "the loss is reported")
+    node.post("/api/publishers/1/resume")
+    wait_until(lambda: state()["state"] == "done", "the replay ends", LONG)
+    assert len(set(history) - set(receiver.counts())) == state()["missed"]

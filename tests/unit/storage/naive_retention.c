@@ -144,7 +144,7 @@ struct step {
 
 static void count_missed(struct naive *naive, uint32_t topic_id, uint64_t position)
 {
-    for (uint32_t id = 1; id <= naive->replay_count; id++) {
+    for (uint32_t id = 1; naive->has_level_9 && id <= naive->replay_count; id++) {
         struct replay *job = &naive->replays[id];
         const struct naive_publisher *publisher = naive_find(naive, job->publisher_id);
         job->missed += publisher != NULL && publisher->topic_id == topic_id &&
@@ -169,8 +169,7 @@ static void look_at(struct naive *naive, struct step *step, uint64_t position, s
         return;
     }
     naive_remove(naive, position);
-    if (cutoff.early)
-        count_missed(naive, message->topic_id, position);
+    count_missed(naive, message->topic_id, position);
     step->result.count++;
     step->freed += message->size;
 }
@@ -296,6 +295,7 @@ static void make_room(struct naive *naive, struct room *room, struct command_res
         if (room->chosen[p]) {
             result->dropped += naive_drop(naive, p);
             naive_remove(naive, p);
+            count_missed(naive, room->topic_id, p);
         }
     result->count = room->count;
 }

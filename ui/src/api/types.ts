@@ -3019,7 +3019,7 @@ export interface components {
             discarded: number | null;
             /**
              * Format: int64
-             * @description Messages of its range that `--retention-min` removed before the replay reached them. It is an upper bound, because the replay might not have selected them.
+             * @description Messages of its range that retention or a quota removed before the replay reached them. It is an upper bound, because the replay might not have selected them.
              */
             missed?: number | null;
             /** @description Whether it queues no further messages until the store has more space. */
