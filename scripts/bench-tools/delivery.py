@@ -107,7 +107,8 @@ def measure_templates(node: Node, messages: int) -> None:
     receiver = FastReceiver(node.place)
     try:
         sides = []
-        for topic, more in (("fixed", dict.fromkeys(templates)), ("filled", templates)):
+        for topic in ("fixed", "filled"):
+            more = templates if topic == "filled" else {}
             add_topic(node, topic)
             made = add_publisher(node, topic, receiver.url(), max_in_flight=IN_FLIGHT, **more)
             sides.append((topic, made))
