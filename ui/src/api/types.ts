@@ -2812,7 +2812,10 @@ export interface components {
             node: number;
             /** @description The version of its program. */
             version: string;
-            /** @description The cluster's feature level. Nodes before 1.1.0 omit it. */
+            /**
+             * Format: int64
+             * @description The cluster's feature level. Nodes before 1.1.0 omit it.
+             */
             level?: number;
         };
         TokenRotation: {
