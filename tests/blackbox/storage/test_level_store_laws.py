@@ -98,7 +98,14 @@ def test_the_low_disk_of_a_minority_costs_little_history_and_none_once_it_is_dow
     make_topics(leader, "http://127.0.0.1:1/")
     ids = [leader.publish("x" * 100_000, quiet=True)["id"] for _ in range(40)]
     cluster.wait_agreement()
-    time.sleep(2)  # All members have reported their files, and the minimum is over.
+
+    def smallest_file():
+        members = leader.get("/api/cluster", quiet=True).json()["data"]["members"]
+        return min(each["store_bytes"] or 0 for each in members)
+
+    # A follower's file grows only with its next commit, seconds later.
+    wait_until(lambda: smallest_file() > 40 * 100_000, "all members have reported their files")
+    time.sleep(1)  # The minimum.
     leave_free(low.directory.parent, 80 * MIB)
     wait_until(lambda: "disk_low" in problems(leader), "the leader knows")
     time.sleep(2)
