@@ -253,6 +253,12 @@ void pace_overlook(struct pace *pace, uint32_t count)
     pace->first += count;
 }
 
+void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms)
+{
+    bool is_in_run = sent_ms > pace->run_ms || (int32_t)(number - pace->first) >= 0;
+    pace->first += is_in_run;
+}
+
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
 {
     if (request->sent_ms < (pace->base != 0 ? pace->refused_ms : pace->run_ms))

@@ -66,6 +66,9 @@ void pace_succeeded(struct pace *pace, const struct paced_request *request, uint
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 /* Notes refusals that say nothing more about the rate. */
 void pace_overlook(struct pace *pace, uint32_t count);
+/* Notes a request that never went out, as when a Retry-After came while it was connecting. It would
+ * count as one that the target took. */
+void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
 /* Returns the rate that another cause of this refusal must allow to be plausible; 0: not known. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Makes it free. */
