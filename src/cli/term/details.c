@@ -13,10 +13,10 @@ enum {
 
 typedef void visitor(void *context, const char *name, const json_t *value);
 
-static bool is_skipped(const char *name, const char *const *skip)
+static bool is_listed(const char *name, const char *const *list)
 {
-    for (; skip != NULL && *skip != NULL; skip++)
-        if (strcmp(*skip, name) == 0)
+    for (; list != NULL && *list != NULL; list++)
+        if (strcmp(*list, name) == 0)
             return true;
     return false;
 }
@@ -36,7 +36,7 @@ static void walk(const char *prefix, const json_t *value, const char *const *ski
         {
             const char *json = json_tree_verbatim(name);
             snprintf(path, sizeof path, "%s%s%s", prefix, dot, json != NULL ? json : name);
-            if (!is_skipped(path, skip))
+            if (!is_listed(path, skip))
                 walk(path, member, skip, visit, context);
         }
     } else if (json_is_object(json_array_get(value, 0))) {
@@ -59,7 +59,14 @@ static void escape_name(struct encoder *out, const char *name)
 /* Scripts may cut at a column, so a long name that is newer than they are must not move it. */
 static bool sticks_out(const char *name)
 {
-    return !terminal_is_output() && strcmp(name, "ca_certificate_expires_at") == 0;
+    static const char *const newer[] = {"ca_certificate_expires_at",
+                                        "store_used_bytes",
+                                        "store_limit_bytes",
+                                        "compression.enabled",
+                                        "compression.saved_bytes",
+                                        "compression.waiting_messages",
+                                        NULL};
+    return !terminal_is_output() && is_listed(name, newer);
 }
 
 static void measure(void *context, const char *name, const json_t *value)

@@ -14,6 +14,7 @@ import sys
 from node import BINARY, PATIENCE, environment, wait_until
 from receiver import Receiver, fail
 from released_data import HERE, running, since
+from steps.upgrade import FOLDER, needs_released
 
 COMMANDS = (
     "audit",
@@ -30,6 +31,16 @@ COMMANDS = (
     "token list",
     "topic list",
     "topic refusals in",
+)
+LISTS_OF_FIELDS = (
+    "message show 1",
+    "publisher show 1",
+    "publisher show 2",
+    "publisher test 1",
+    "replay show 1",
+    "status",
+    "topic show in",
+    "topic show orders",
 )
 
 
@@ -49,24 +60,36 @@ def fill(node, site, failing):
     node.token = node.post("/api/tokens", {"name": "a", "role": "admin"}).json()["data"]["token"]
 
 
-def titles_of(node, command):
-    """Returns the titles of each table that the command prints, as "ID | NAME |"."""
-    done = subprocess.run(
+def piped(node, command):
+    return subprocess.run(
         [node.binary, *command.split(), f"--url={node.url}"],
         env={**environment(), "POSTOFFICE_TOKEN": node.token},
         capture_output=True, text=True, timeout=PATIENCE,
     )  # fmt: skip
+
+
+def titles_of(node, command):
+    """Returns the titles of each table that the command prints, as "ID | NAME |"."""
+    done = piped(node, command)
     lines = re.findall(r"^ *([A-Z][A-Z()/ ]*  [A-Z()/ ]*)$", done.stdout, re.MULTILINE)
     assert lines, done
     return [re.sub("  +", " | ", line.strip()) + " |" for line in lines]
 
 
-def tables_of(program):
+def offsets_of(node, command):
+    """Returns the column at which the value of each field begins."""
+    done = piped(node, command)
+    fields = re.findall(r"^[a-z][\w.]*  +", done.stdout, re.MULTILINE)
+    assert fields, done
+    return {field.strip(): len(field) for field in fields}
+
+
+def tables_of(program, commands=COMMANDS, read=titles_of):
     failing = Receiver(fail(400)).up()
     try:
         with running(program) as node, running(program) as site:
             fill(node, site, failing)
-            return {command: titles_of(node, command) for command in COMMANDS}
+            return {command: read(node, command) for command in commands}
     finally:
         failing.down()
 
@@ -81,6 +104,14 @@ def test_new_columns_come_after_the_released_ones():
         if not any(new.startswith(old) for new in today[command])
     ]
     assert not moved, "\n".join(moved)
+
+
+@needs_released
+def test_new_fields_do_not_move_the_values_of_released_ones():
+    released = tables_of(f"{FOLDER}/1.0.0/postoffice", LISTS_OF_FIELDS, offsets_of)
+    today = tables_of(BINARY, LISTS_OF_FIELDS, offsets_of)
+    for command, offsets in released.items():
+        assert {field: today[command].get(field) for field in offsets} == offsets, command
 
 
 if __name__ == "__main__":
