@@ -9,9 +9,12 @@ static void print_counts(const json_t *data)
     long long examined = json_count_of(data, "examined");
     if (examined == 0)
         puts("The topic has no messages to try the options on.");
+    else if (examined == 1)
+        printf("The publisher would %sselect the topic's newest message.\n",
+               json_count_of(data, "matched") == 0 ? "not " : "");
     else
-        printf("The publisher would select %lld of the topic's newest %lld message%s.\n",
-               json_count_of(data, "matched"), examined, examined == 1 ? "" : "s");
+        printf("The publisher would select %lld of the topic's newest %lld messages.\n",
+               json_count_of(data, "matched"), examined);
     if (json_is_false(json_object_get(data, "complete")))
         puts("Older messages were not examined, because these are large.");
     if (json_count_of(data, "failed") == 0)
