@@ -7,12 +7,6 @@
 #include "src/targets/request/outgoing.h"
 #include "storage/query/query_newest.h"
 
-enum {
-    PREVIEW_MESSAGES = 100,
-    /* What it reads, parses and fills. That takes less time than a page of a search may. */
-    PREVIEW_BYTES = 16 * 1024 * 1024,
-};
-
 struct preview {
     struct service_read *read;
     const struct publisher *publisher;
@@ -121,14 +115,14 @@ static int run_preview(struct service_read *read, struct view *view, struct erro
     struct preview preview = {.read = read,
                               .publisher = publisher,
                               .filter = filter_of_stored(publisher->options.filter)};
-    uint64_t positions[PREVIEW_MESSAGES];
+    uint64_t positions[BOUND_PREVIEW_MESSAGES];
     uint32_t count = 0, done = 0;
     int rc = query_topic(view, publisher->topic_id, &read->job.arena, &preview.topic, error);
     if (rc == 0)
         rc = query_identity(view, &preview.identity, error);
     if (rc == 0)
-        rc = query_newest(view, &preview.topic, PREVIEW_MESSAGES, positions, &count, error);
-    while (rc == 0 && done < count && preview.bytes < PREVIEW_BYTES)
+        rc = query_newest(view, &preview.topic, BOUND_PREVIEW_MESSAGES, positions, &count, error);
+    while (rc == 0 && done < count && preview.bytes < BOUND_PREVIEW_BYTES)
         rc = examine_at(&preview, view, positions[done++], error);
     if (rc == 0)
         read->result.publishers.preview = json_of(&preview, done == count);
