@@ -21,7 +21,7 @@ struct pull_suspect {
     uint64_t until_ms;
     uint64_t retest_ms; /* From then on it may have a first attempt that nobody has left. */
     uint64_t next_ms;   /* It gets nothing before. */
-    uint64_t kept_ms;   /* From then on another worker may take this place. */
+    uint64_t kept_ms;   /* The earliest gives up its place when all are taken. */
     uint32_t errors;    /* Error statuses since its last success. */
     bool is_trusted;
     bool has_answered; /* Its last failure had a status. */
@@ -35,13 +35,13 @@ static struct pull_suspect *find(const struct pull_suspects *suspects, uint64_t 
     return NULL;
 }
 
-static struct pull_suspect *make_room(struct pull_suspects *suspects, uint64_t now_ms)
+static struct pull_suspect *make_room(struct pull_suspects *suspects)
 {
     struct pull_suspect *oldest = suspects->all;
     for (size_t i = 1; i < suspects->count; i++)
         if (suspects->all[i].kept_ms < oldest->kept_ms)
             oldest = &suspects->all[i];
-    if (suspects->count == SUSPECTS_MAX || (suspects->count > 0 && oldest->kept_ms <= now_ms))
+    if (suspects->count == SUSPECTS_MAX)
         return oldest;
     suspects->all =
         memory_grow(suspects->all, &suspects->capacity, suspects->count, sizeof *oldest);
@@ -53,7 +53,7 @@ static struct pull_suspect *remember(struct pull_suspects *suspects, uint64_t wo
 {
     struct pull_suspect *suspect = find(suspects, worker);
     if (suspect == NULL) {
-        suspect = make_room(suspects, now_ms);
+        suspect = make_room(suspects);
         *suspect = (struct pull_suspect){.worker = worker, .is_trusted = true};
     }
     suspect->kept_ms = MAX(suspect->kept_ms, now_ms + PULL_SUSPECT_MS);
@@ -65,6 +65,12 @@ bool pull_suspects_count_error(struct pull_suspects *suspects, uint64_t worker, 
     struct pull_suspect *suspect = remember(suspects, worker, now_ms);
     suspect->errors = MIN(suspect->errors + 1, ERRORS_MAX);
     return suspect->errors == ERRORS_MAX;
+}
+
+uint32_t pull_suspects_errors(const struct pull_suspects *suspects, uint64_t worker)
+{
+    const struct pull_suspect *suspect = find(suspects, worker);
+    return suspect != NULL && suspect->is_trusted ? suspect->errors : 0;
 }
 
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,

@@ -462,16 +462,9 @@ static bool avoid_gateway(uint64_t seed, enum rule_off off)
     return holds;
 }
 
-/* Returns whether workers that fail at once get few messages beside slower healthy ones. */
-static bool avoid_errors(uint64_t seed, enum rule_off off)
+/* Adds so many broken workers, and at least one healthy one. */
+static void add_workers(struct run *run, uint32_t broken, uint32_t job_ms)
 {
-    struct run *run = run_new(seed);
-    uint32_t broken = ONE_OF(run, 1, 1, 2);
-    uint32_t job_ms = ONE_OF(run, 50, 500, 900);
-    run->off = off;
-    run->error_status = (uint16_t)ONE_OF(run, 500, 500, 401, 401, 403, 404);
-    run->options.ordering =
-        ONE_OF(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
     run->worker_count = ONE_OF(run, broken + 1, WORKERS_MAX);
     uint64_t first = world_random(&run->world, run->worker_count);
     for (uint32_t i = 0; i < run->worker_count; i++)
@@ -482,6 +475,19 @@ static bool avoid_errors(uint64_t seed, enum rule_off off)
             .job_ms = job_ms,
             .fault = (first + i) % run->worker_count < broken ? BAD_GATEWAY : HEALTHY,
             .returns_ms = UINT64_MAX};
+}
+
+/* Returns whether workers that fail at once get few messages beside slower healthy ones. */
+static bool avoid_errors(uint64_t seed, enum rule_off off)
+{
+    struct run *run = run_new(seed);
+    uint32_t broken = ONE_OF(run, 1, 1, 2);
+    uint32_t job_ms = ONE_OF(run, 50, 500, 900);
+    run->off = off;
+    run->error_status = (uint16_t)ONE_OF(run, 500, 500, 401, 401, 403, 404);
+    run->options.ordering =
+        ONE_OF(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
+    add_workers(run, broken, job_ms);
     deliver_all(run, ONE_OF(run, 1, 2, 4));
     bool holds = run->delivered == MESSAGES && run->gateway_errors <= broken * MESSAGES / 8;
     if (!holds && off == ALL_RULES)
@@ -515,7 +521,31 @@ static void test_a_worker_behind_a_bad_gateway_is_avoided(void **state)
 static void test_a_worker_that_keeps_failing_is_avoided(void **state)
 {
     (void)state;
+    assert_true(
+        avoid_errors(7136450, ALL_RULES)); /* Two of them meet the first message of an order. */
     check_law(avoid_errors, GATEWAYS_TRUSTED);
+}
+
+/* Each further failure would double the time for which the order stands still. */
+static void test_a_lone_retry_fails_at_most_once_at_each_broken_worker(void **state)
+{
+    struct seeds seeds = seeds_chosen(DEFAULT_SEEDS / 2);
+    (void)state;
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++) {
+        struct run *run = run_new(seed);
+        uint32_t broken = ONE_OF(run, 1, 2, 3);
+        run->error_status = 500;
+        run->options.ordering = ORDERING_STRICT;
+        run->options.retry_seconds = ONE_OF(run, 2, 30, 120);
+        add_workers(run, broken, TICK_MS);
+        deliver_all(run, 1);
+        for (uint32_t position = 1; position <= MESSAGES; position++)
+            if (run->messages[position].backoffs > broken)
+                fail_msg("seed %lu: message %u has failed %u times", (unsigned long)seed, position,
+                         run->messages[position].backoffs);
+        assert_true(run->delivered > 0);
+        run_free(run);
+    }
 }
 
 static void test_all_workers_share_the_backlog_of_a_common_outage(void **state)
@@ -706,6 +736,7 @@ int main(void)
         cmocka_unit_test(test_slow_workers_share_a_backlog),
         cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
         cmocka_unit_test(test_a_worker_that_keeps_failing_is_avoided),
+        cmocka_unit_test(test_a_lone_retry_fails_at_most_once_at_each_broken_worker),
         cmocka_unit_test(test_all_workers_share_the_backlog_of_a_common_outage),
         cmocka_unit_test(test_a_status_that_is_about_the_message_makes_no_suspect),
         cmocka_unit_test(test_a_single_gateway_error_leaves_no_worker_idle),
