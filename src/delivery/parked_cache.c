@@ -40,6 +40,21 @@ bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from, 
     return found == count;
 }
 
+void parked_cache_drop(struct parked_cache *cache, uint64_t key, uint64_t before)
+{
+    uint32_t left = 0;
+    for (uint32_t i = 0; i < cache->count; i++) {
+        struct prefetched *message = &cache->array[i];
+        if (message->key == key && message->position < before) {
+            cache->bytes -= message->shared->size;
+            shared_message_unref(message->shared);
+        } else {
+            cache->array[left++] = *message;
+        }
+    }
+    cache->count = left;
+}
+
 void parked_cache_empty(struct parked_cache *cache)
 {
     for (uint32_t i = 0; i < cache->count; i++)

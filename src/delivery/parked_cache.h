@@ -24,6 +24,8 @@ void parked_cache_add(struct parked_cache *cache, const struct prefetched *messa
  * there are `count`, the number that is parked; returns false if some are missing. */
 bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from, uint64_t count,
                        struct prefetch_queue *queue);
+/* Removes a key's messages before this position. */
+void parked_cache_drop(struct parked_cache *cache, uint64_t key, uint64_t before);
 void parked_cache_empty(struct parked_cache *cache);
 
 #endif

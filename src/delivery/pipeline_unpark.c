@@ -276,6 +276,8 @@ void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked, u
         prefetch_queue_push(&key->messages, &messages[i]);
         key->from = messages[i].position + 1;
     }
+    /* What was parked during the read is in the cache too, and would be unparked again. */
+    parked_cache_drop(&pipeline->parked.cache, found, key->from);
 }
 
 /* ---- Ends ---- */

@@ -542,6 +542,12 @@ static void test_generated_bad_messages_stop_no_good_ones(void **state)
     check_seeds(run_beside_plain_sender);
 }
 
+static void test_a_message_that_is_parked_during_a_read_is_unparked_once(void **state)
+{
+    (void)state;
+    assert_int_equal(run_seed(1002429267, TRIAL_ALL_RULES), 0);
+}
+
 static void test_each_law_breaks_without_its_rule(void **state)
 {
     static const enum trial_mutant mutants[] = {
@@ -579,6 +585,7 @@ int main(void)
         cmocka_unit_test(test_generated_receivers_keep_the_laws),
         cmocka_unit_test(test_generated_bad_messages_stop_no_good_ones),
         cmocka_unit_test(test_bad_messages_stop_good_ones_without_either_rule),
+        cmocka_unit_test(test_a_message_that_is_parked_during_a_read_is_unparked_once),
         cmocka_unit_test(test_each_law_breaks_without_its_rule),
     };
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -134,6 +134,8 @@ static bool apply(struct trial *trial, const struct pipeline_effects *effects)
     any |= applied(trial, PIPELINE_WITHDRAW, effects->withdraw_batch, effects->withdraw_count);
     any |= applied(trial, PIPELINE_INTENT, effects->intent_batch, effects->intent_count);
     for (uint32_t i = 0; i < effects->unpark_count; i++) {
+        /* The store would refuse it, and the publisher would pause to count again. */
+        assert(trial->messages[effects->unparks[i].command.from].parked);
         trial->messages[effects->unparks[i].command.from].parked = false;
         any |= applied(trial, PIPELINE_UNPARK, effects->unparks[i].batch, 1);
     }
