@@ -304,9 +304,12 @@ static void check_outage(struct run *run)
         ms = 5000 * (uint64_t)run->trial.publish_ms;
     if (!run->is_well) /* While successes still come in, it is no outage. */
         (void)run_for(run, 2 * latency_ms(run));
+    /* For a message that has always been refused, one more refusal is no sign of an outage. */
+    bool refuses = run->receiver.rejection == 429 || run->receiver.rejection == 503;
+    uint32_t bad = refuses ? trial_at_last_refusal(&run->trial) : 0;
     uint32_t dead = run_for(run, ms).dead;
     /* The first failure counts, and may be the last of a message that had failed before. */
-    expect_at_most(run, DEAD, dead, run->is_well ? 0 : run->options.max_in_flight);
+    expect_at_most(run, DEAD, dead, run->is_well ? 0 : run->options.max_in_flight + bad);
 }
 
 static void check_one_poison(struct run *run)

@@ -230,6 +230,18 @@ uint32_t trial_passed(const struct trial *trial)
     return trial->tried - before;
 }
 
+uint32_t trial_at_last_refusal(const struct trial *trial)
+{
+    enum { FREE_REFUSALS = 8 };
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < trial->retries.count; i++) {
+        const struct trial_message *message = &trial->messages[trial->retries.events[i].id];
+        count += message->holds >= FREE_REFUSALS &&
+                 message->attempts + 1 == trial->pipeline->options.max_attempts;
+    }
+    return count;
+}
+
 /* ---- Requests ---- */
 
 static struct timed_answer ask(struct trial *trial, uint64_t token)

@@ -76,6 +76,8 @@ void trial_change(struct trial *trial, struct timed_receiver receiver);
 struct trial_counts trial_run(struct trial *trial, uint64_t ms);
 /* Returns how many messages have had a request before the oldest one that has had none. */
 uint32_t trial_passed(const struct trial *trial);
+/* Returns how many messages have used up their free refusals, and all attempts but one. */
+uint32_t trial_at_last_refusal(const struct trial *trial);
 void trial_resume(struct trial *trial);
 
 #endif
