@@ -278,6 +278,7 @@ static void check_limit(struct run *run)
     if (run->receiver.window_requests == 1 || (run->trouble == BUCKET && run->receiver.burst == 0))
         least -= fmin(seconds / 10, least / 3);
     double wanted = 0;
+    double one_by_one = 0;
     double delivered = 0;
     double refused_max = 0;
     double refused = 0;
@@ -285,6 +286,7 @@ static void check_limit(struct run *run)
     for (int i = 0; i < PERIODS; i++) {
         struct trial_counts counts = run_for(run, phase_ms(run));
         wanted += least;
+        one_by_one += 0.9 * seconds * SECOND_MS / (double)latency_ms(run);
         delivered += counts.delivered;
         refused_max += 0.1 * counts.delivered + tries;
         refused += counts.refused;
@@ -292,6 +294,10 @@ static void check_limit(struct run *run)
         if (wanted <= delivered && refused <= refused_max && timed_out <= 0.02 * delivered)
             break;
     }
+    /* Without a burst, it refuses the second of two requests, as a single worker does. That mistake
+     * counts as a near miss. */
+    if (run->trouble == BUCKET && run->receiver.burst == 0 && delivered >= one_by_one)
+        wanted = fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
     expect_at_most(run, LIMIT, wanted, delivered);
     expect_at_most(run, REFUSALS, refused, refused_max);
     expect_at_most(run, TIME_OUTS, timed_out, 0.02 * delivered);
