@@ -435,9 +435,12 @@ void inbox_door_close(struct inbox_door *door)
 {
     while (take_next(door) != 0)
         continue;
+    uv_close((uv_handle_t *)&door->timer, NULL);
+}
+
+void inbox_door_free(struct inbox_door *door)
+{
     inbox_watch_close(&door->watch);
     inbox_refusals_close(&door->refusals);
     inbox_verifier_free(door->verifier);
-    door->verifier = NULL;
-    uv_close((uv_handle_t *)&door->timer, NULL);
 }

@@ -35,6 +35,8 @@ void inbox_door_init(struct inbox_door *door, uv_loop_t *loop,
                      void (*admitted)(struct request *request));
 /* Closes the timer's handle, together with the server's others. */
 void inbox_door_close(struct inbox_door *door);
+/* Frees the rest once the handles are closed. Other nodes' news arrive until then. */
+void inbox_door_free(struct inbox_door *door);
 
 /* Sets the caller and calls admitted(), now or later, or answers the request. */
 void inbox_door_enter(struct request *request);

@@ -269,6 +269,7 @@ static void on_tick_closed(uv_handle_t *handle)
     free(server->ports);
     ticket_table_close(&server->tickets);
     events_close(&server->events);
+    inbox_door_free(&server->door);
     traffic_close(&server->traffic);
     encoder_close(&server->scratch);
     gzip_free(server->gzip);

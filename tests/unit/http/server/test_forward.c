@@ -2,6 +2,9 @@
  * one), the client must not see a difference. */
 #include "tests/unit/http/http_client.h"
 
+#include "http/server/inbox_refusals.h"
+#include "http/server/inbox_watch.h"
+
 #include "base/codec.h"
 #include "base/logger.h"
 
@@ -414,6 +417,47 @@ static void test_close_while_one_waits(void **state)
     close(client);
 }
 
+static const struct topic inbox = {.id = 1};
+
+static const struct topic *find_inbox(void *context, uint32_t id)
+{
+    (void)context;
+    return id == inbox.id ? &inbox : NULL;
+}
+
+static void on_turn_with_news(uv_check_t *turn)
+{
+    struct house *house = turn->data;
+    if (house->closed) {
+        uv_close((uv_handle_t *)turn, NULL);
+        return;
+    }
+    struct inbox_watch *watch = http_server_inbox_watch(house->server);
+    assert_non_null(table_get(&watch->inboxes, inbox.id));
+    struct inbox_refusals theirs;
+    struct encoder news = {0};
+    inbox_refusals_init(&theirs);
+    inbox_refusals_add(&theirs, (struct inbox_refusal){.topic_id = inbox.id, .status = 200});
+    inbox_refusals_take_news(&theirs, &news);
+    http_server_add_refusals(house->server, encoder_slice(&news));
+    encoder_close(&news);
+    inbox_refusals_close(&theirs);
+}
+
+static void test_news_of_inboxes_may_arrive_until_the_server_is_closed(void **state)
+{
+    (void)state;
+    struct house house;
+    uv_check_t turn = {.data = &house};
+    house_open(&house, NULL);
+    struct inbox_watch *watch = http_server_inbox_watch(house.server);
+    watch->find = find_inbox;
+    inbox_watch_count(watch, &inbox, INBOX_STORED, true, 1);
+    uv_check_init(&house.loop, &turn);
+    uv_check_start(&turn, on_turn_with_news);
+    house_close(&house, 0);
+}
+
 int main(void)
 {
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
@@ -432,6 +476,7 @@ int main(void)
         cmocka_unit_test(test_nothing_is_tried_without_a_leader),
         cmocka_unit_test(test_it_does_not_wait_for_ever),
         cmocka_unit_test(test_close_while_one_waits),
+        cmocka_unit_test(test_news_of_inboxes_may_arrive_until_the_server_is_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
