@@ -60,13 +60,14 @@ static bool run_pass(struct scrubber *scrubber)
 {
     struct scrub scrub = {0};
     bool told = false;
-    int rc = 0;
-    while (rc != ERR_END) {
+    for (;;) {
         struct error error = {0};
         uint64_t began_us = clock_us();
         uint64_t before = scrub.bytes;
-        rc = scrub_step(scrubber->store, &scrub, STEP_BYTES, &error);
+        int rc = scrub_step(scrubber->store, &scrub, STEP_BYTES, &error);
         atomic_fetch_add(&scrubber->bytes, scrub.bytes - before);
+        if (rc == ERR_END)
+            break;
         atomic_fetch_add(&scrubber->errors, rc == ERR_CORRUPT);
         /* One bad block has many records. */
         if (rc == ERR_CORRUPT && !told)
@@ -74,7 +75,7 @@ static bool run_pass(struct scrubber *scrubber)
                       FIELD_TEXT("error", error.text));
         told = told || rc == ERR_CORRUPT;
         uint64_t rest_ms = (clock_us() - began_us) * REST_TIMES / 1000;
-        if (rc != 0 && rc != ERR_CORRUPT && rc != ERR_END)
+        if (rc != 0 && rc != ERR_CORRUPT)
             rest_ms = ERROR_REST_MS;
         if (!rest(scrubber, rest_ms > REST_MS ? rest_ms : REST_MS))
             return false;
