@@ -42,6 +42,9 @@ class Volume:
             run(*make, image)
             if backed:
                 os.posix_fallocate(file.fileno(), 0, backed)
+        return self._attach(image, kib_at_once)
+
+    def _attach(self, image, kib_at_once=None):
         device = run("losetup", "--find", "--show", image)
         self._undo.append(["losetup", "--detach", device])
         if kib_at_once is not None:
@@ -96,6 +99,14 @@ class ThinVolume(Volume):
             os.posix_fallocate(file.fileno(), 0, free - left)
 
     def make_room(self):
+        """If anything on the machine has synced meanwhile, ext4 has found no room for its
+        directories, and turns read-only at the next write. It is then mounted again."""
         (self._backing / "ballast").unlink()
-        if os.statvfs(self.path).f_flag & os.ST_RDONLY:
-            pytest.skip("ext4 found no room for its own data and is read-only")
+        try:
+            os.utime(self.path)
+            (self.path / "probe").touch()
+        except OSError:
+            print("ext4 is read-only, and is mounted again")
+            subprocess.run(self._undo.pop(), check=True)
+            # On another device, since a namespace may keep the old mount alive.
+            self._attach(self._backing / "image")
