@@ -22,6 +22,7 @@ struct pull_suspect {
     uint64_t retest_ms; /* From then on it may have a first attempt that nobody has left. */
     uint64_t next_ms;   /* It gets nothing before. */
     uint64_t kept_ms;   /* The earliest gives up its place when all are taken. */
+    uint64_t error_ms;  /* The time of its last error status. */
     uint32_t errors;    /* Error statuses since its last success. */
     bool is_trusted;
     bool has_answered; /* Its last failure had a status. */
@@ -64,13 +65,18 @@ bool pull_suspects_count_error(struct pull_suspects *suspects, uint64_t worker, 
 {
     struct pull_suspect *suspect = remember(suspects, worker, now_ms);
     suspect->errors = MIN(suspect->errors + 1, ERRORS_MAX);
+    suspect->error_ms = now_ms;
     return suspect->errors == ERRORS_MAX;
 }
 
-uint32_t pull_suspects_errors(const struct pull_suspects *suspects, uint64_t worker)
+bool pull_suspects_gives_way(const struct pull_suspects *suspects, uint64_t worker, uint64_t rival,
+                             uint64_t rival_since_ms)
 {
-    const struct pull_suspect *suspect = find(suspects, worker);
-    return suspect != NULL && suspect->is_trusted ? suspect->errors : 0;
+    const struct pull_suspect *own = find(suspects, worker);
+    const struct pull_suspect *other = find(suspects, rival);
+    /* A suspect only takes what the others have left. */
+    return own != NULL && own->is_trusted && rival_since_ms <= own->error_ms &&
+           (other == NULL ? 0 : other->errors) < own->errors;
 }
 
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,
@@ -79,8 +85,10 @@ bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t
     struct pull_suspect *suspect = remember(suspects, worker, now_ms);
     bool alternates = suspect->is_trusted && now_ms < suspect->until_ms;
     if (suspect->is_trusted)
-        *suspect =
-            (struct pull_suspect){.worker = worker, .since_ms = now_ms, .errors = suspect->errors};
+        *suspect = (struct pull_suspect){.worker = worker,
+                                         .since_ms = now_ms,
+                                         .error_ms = suspect->error_ms,
+                                         .errors = suspect->errors};
     suspect->until_ms = now_ms + PULL_SUSPECT_MS + HELD_FACTOR * held_ms;
     suspect->retest_ms = suspect->kept_ms = suspect->until_ms;
     suspect->has_answered = false;

@@ -27,8 +27,10 @@ void pull_suspects_close(struct pull_suspects *suspects);
 /* Counts an error status, and returns whether the worker keeps failing. One that fails at once holds
  * the fewest requests, and would get all. */
 bool pull_suspects_count_error(struct pull_suspects *suspects, uint64_t worker, uint64_t now_ms);
-/* Returns a trusted worker's errors in a row. A suspect has 0, as it only takes what is left. */
-uint32_t pull_suspects_errors(const struct pull_suspects *suspects, uint64_t worker);
+/* Returns whether a worker leaves a retry to a rival, because that has fewer errors in a row. A rival
+ * that has come since the worker's last error does not count: it may be a broken one, restarted. */
+bool pull_suspects_gives_way(const struct pull_suspects *suspects, uint64_t worker, uint64_t rival,
+                             uint64_t rival_since_ms);
 /* Notes that a worker has failed at a request that it has held for so long. Returns whether it has
  * also failed a short time ago, and has reached its service in between. */
 bool pull_suspects_add(struct pull_suspects *suspects, uint64_t worker, uint64_t held_ms,

@@ -37,6 +37,7 @@ enum rule_off { ALL_RULES, WORKERS_UNKNOWN, READING_UNSAID, GATEWAYS_TRUSTED, WO
 
 struct worker {
     uint64_t fetcher;
+    bool restarts; /* It takes a new name after each request. */
     uint32_t max;
     enum fault fault;
     uint64_t fails_ms;
@@ -246,6 +247,8 @@ static void work(struct run *run, struct worker *worker, uint64_t now_ms)
         return;
     for (uint32_t i = 0; fault != SERVICE_HANGS && i < worker->count; i++)
         settle(run, worker->receipts[i], fault);
+    if (worker->restarts && worker->count > 0)
+        poll.fetcher = worker->fetcher -= WORKERS_MAX;
     worker->count = 0;
     worker->ticket += WORKERS_MAX;
     worker->next_ms = now_ms + run->wait_seconds * 1000u + SLACK_MS / 2;
@@ -548,6 +551,36 @@ static void test_a_lone_retry_fails_at_most_once_at_each_broken_worker(void **st
     }
 }
 
+static void test_a_worker_that_keeps_restarting_does_not_get_every_retry(void **state)
+{
+    struct seeds seeds = seeds_chosen(DEFAULT_SEEDS / 2);
+    (void)state;
+    for (uint64_t seed = seeds.first; seed <= seeds.last; seed++) {
+        struct run *run = run_new(seed);
+        run->error_status = 500;
+        run->options.ordering = ORDERING_STRICT;
+        run->options.retry_seconds = run->options.retry_seconds_max = ONE_OF(run, 2, 5, 10);
+        run->worker_count = 2;
+        for (uint32_t i = 0; i < run->worker_count; i++)
+            run->workers[i] = (struct worker){.fetcher = UINT64_MAX - i,
+                                              .restarts = i == 0,
+                                              .ticket = WORKERS_MAX + i,
+                                              .max = ONE_OF(run, 1, HELD_MAX),
+                                              .fault = i == 0 ? BAD_GATEWAY : HEALTHY,
+                                              .returns_ms = UINT64_MAX};
+        /* The healthy one is alone at first, and has one error. */
+        run->workers[0].next_ms = run->world.now_ms + 1000;
+        run->hiccups = 1;
+        deliver_all(run, 1);
+        /* The newest poll is served first, so its turn comes when it polls again. */
+        if (run->messages[1].delivered_ms == 0 ||
+            run->messages[1].backoffs * run->options.retry_seconds > 4 * run->wait_seconds)
+            fail_msg("seed %lu: the first message has failed %u times", (unsigned long)seed,
+                     run->messages[1].backoffs);
+        run_free(run);
+    }
+}
+
 static void test_all_workers_share_the_backlog_of_a_common_outage(void **state)
 {
     static const uint16_t statuses[] = {401, 500, 502};
@@ -737,6 +770,7 @@ int main(void)
         cmocka_unit_test(test_a_worker_behind_a_bad_gateway_is_avoided),
         cmocka_unit_test(test_a_worker_that_keeps_failing_is_avoided),
         cmocka_unit_test(test_a_lone_retry_fails_at_most_once_at_each_broken_worker),
+        cmocka_unit_test(test_a_worker_that_keeps_restarting_does_not_get_every_retry),
         cmocka_unit_test(test_all_workers_share_the_backlog_of_a_common_outage),
         cmocka_unit_test(test_a_status_that_is_about_the_message_makes_no_suspect),
         cmocka_unit_test(test_a_single_gateway_error_leaves_no_worker_idle),
