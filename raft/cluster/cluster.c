@@ -431,8 +431,12 @@ void cluster_trim(struct cluster *cluster)
     if (first == NULL)
         return;
     uint64_t number = first->number;
-    if (replica_compact(cluster->replica, clock_ms(), cluster->durable_index, first->base.index))
+    if (replica_compact(cluster->replica, clock_ms(), cluster->durable_index, first->base.index)) {
+        if (kept_for_others(cluster) < first->base.index)
+            LOG_INFO("raft", "the disk is nearly full; deleting log entries that absent members "
+                             "lack; those members will need a snapshot");
         log_trim(cluster->log, number);
+    }
     cluster_wake(cluster);
 }
 
@@ -441,12 +445,8 @@ void cluster_need_space(struct cluster *cluster, bool needed)
     if (cluster_is_idle(cluster) || needed == cluster->needs_space)
         return;
     cluster->needs_space = needed;
-    if (!needed)
-        return;
-    if (kept_for_others(cluster) < cluster->durable_index)
-        LOG_INFO("raft", "the disk is full; deleting log entries that absent members lack; those "
-                         "members will need a snapshot");
-    cluster_trim(cluster);
+    if (needed)
+        cluster_trim(cluster);
 }
 
 void cluster_durable(struct cluster *cluster, uint64_t index)
