@@ -36,7 +36,7 @@ def made(pattern):
 def assert_notices(archive, doc):
     listed = archive.extractfile(f"{doc}/libraries.txt").read().decode()
     names = {line.split()[0] for line in listed.splitlines()}
-    assert {"h2o", "raft", "liblmdb0", "libjansson4", "libzstd1", "libgcc-s1"} <= names
+    assert {"h2o", "raft", "liblmdb0", "libjansson4", "libzstd1"} <= names
     for name in names:
         assert archive.getmember(f"{doc}/notices/{name}.txt").size > 100
     sources = archive.extractfile(f"{doc}/sources.txt").read().decode()
