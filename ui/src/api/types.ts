@@ -1731,6 +1731,10 @@ export interface components {
             client_key?: string | null;
             /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
             path_template?: string | null;
+            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`. */
+            delete_when?: components["schemas"]["Filter"] | null;
+            /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
+            delete_path?: string | null;
             /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
             header_templates?: {
                 [key: string]: string;
@@ -1841,6 +1845,10 @@ export interface components {
             client_key?: string | null;
             /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
             path_template?: string | null;
+            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`. */
+            delete_when?: components["schemas"]["Filter"] | null;
+            /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
+            delete_path?: string | null;
             /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
             header_templates?: {
                 [key: string]: string;
@@ -2033,6 +2041,8 @@ export interface components {
             header_templates?: {
                 [key: string]: string;
             };
+            delete_when?: components["schemas"]["Filter"] | null;
+            delete_path?: string | null;
             body_template?: string | null;
             ca_certificate?: string | null;
             /**
@@ -2153,7 +2163,12 @@ export interface components {
             /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
             host?: string;
             name?: string | null;
-            /** @description Only in the response to a test: the URL that `path_template` produced, unless the target is secret. */
+            /**
+             * @description Only in the response to a test: the publisher's `method`, or DELETE if the test matched `delete_when`.
+             * @enum {string}
+             */
+            test_method?: "POST" | "PUT" | "PATCH" | "DELETE";
+            /** @description Only in the response to a test: the URL that `path_template` or `delete_path` produced, unless the target is secret. */
             test_url?: string | null;
             /** @description Only in the response to a test: the body that `body_template` produced. */
             test_body?: string | null;
@@ -2769,10 +2784,10 @@ export interface components {
              */
             seconds_timeout: number;
             /**
-             * @description The publisher's `method`.
+             * @description The publisher's `method`, or DELETE if the message matches `delete_when`.
              * @enum {string}
              */
-            method: "POST" | "PUT" | "PATCH";
+            method: "POST" | "PUT" | "PATCH" | "DELETE";
             /** @description The path and query of the target. */
             path: string;
             /** @description The request's headers, including any signature. */
@@ -3008,6 +3023,11 @@ export interface components {
             failed: number;
             /**
              * Format: int64
+             * @description Only with `delete_when`: how many of the selected messages match it.
+             */
+            deletions?: number;
+            /**
+             * Format: int64
              * @description The id of the newest such message.
              */
             failed_message: number | null;
@@ -3023,10 +3043,10 @@ export interface components {
         };
         TargetRequest: {
             /**
-             * @description The publisher's `method`.
+             * @description The publisher's `method`, or DELETE if the message matches `delete_when`.
              * @enum {string}
              */
-            method: "POST" | "PUT" | "PATCH";
+            method: "POST" | "PUT" | "PATCH" | "DELETE";
             /** @description Where the request would go. */
             url: string;
             /** @description Credentials and the values of the publisher's own headers are `***`. The signature is valid for this moment, or `***` if the options are not saved. */
