@@ -3021,6 +3021,8 @@ export interface components {
              * @description For how many of those a template fails.
              */
             failed: number;
+            /** @description Why the filter excludes the newest message that it excludes, such as `payload "/status" is missing`; null if it excludes none. */
+            exclusion?: string | null;
             /**
              * Format: int64
              * @description Only with `delete_when`: how many of the selected messages match it.
