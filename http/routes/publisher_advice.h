@@ -20,4 +20,8 @@ struct advice_context {
 void publisher_advise(const struct publisher_options *options, uint64_t given,
                       const struct advice_context *context, struct problem *problem);
 
+/* Returns what to do if another publisher of the topic has the same target, as static sentences.
+ * Returns NULL without a template, because the two would send to the same URL. */
+const char *publisher_advise_on_taken_target(struct slice path_template);
+
 #endif

@@ -1,6 +1,7 @@
 #include "conflicts.h"
 
 #include "base/table.h"
+#include "http/routes/publisher_advice.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -89,6 +90,23 @@ void conflicts_refuse_behind(struct change *change, enum holding what)
            "value");
 }
 
+const char *conflicts_advise_on_target(const struct definition *entry)
+{
+    return publisher_advise_on_taken_target(slice_text(text_of(entry->state, "path_template")));
+}
+
+static void refuse_target(struct change *change)
+{
+    const char *advice = conflicts_advise_on_target(change->entry);
+    struct encoder remedy = {0};
+    encoder_print(&remedy, ". %s",
+                  advice != NULL ? advice
+                                 : "Two publishers of one topic cannot share a target, so change "
+                                   "the target of one of them, or delete one");
+    refuse(change, HOLDS_TARGET, encoder_text(&remedy));
+    encoder_close(&remedy);
+}
+
 static void check_holder(struct change *change, enum holding what, const struct table *by_id,
                          const json_t *pruned)
 {
@@ -98,9 +116,7 @@ static void check_holder(struct change *change, enum holding what, const struct 
         return;
     char *key = definition_key_publisher(holder);
     if (what == HOLDS_TARGET)
-        refuse(change, what,
-               ". Two publishers of one topic cannot share a target, so change the target of one "
-               "of them, or delete one");
+        refuse_target(change);
     else if (json_object_get(pruned, key) != holder)
         refuse(change, what,
                ": rename or delete that publisher. You can also add --prune, which deletes that "

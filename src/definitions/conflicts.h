@@ -17,4 +17,7 @@ unsigned conflicts_resolve(struct change *changes, size_t count, const json_t *p
 /* Refuses a change, because the change of one of its holders cannot be made before it. */
 void conflicts_refuse_behind(struct change *change, enum holding what);
 
+/* Returns what to do if the entry's target is taken, or NULL if it has no path_template. */
+const char *conflicts_advise_on_target(const struct definition *entry);
+
 #endif
