@@ -17,6 +17,9 @@ void apply_warn_of_plan(const struct invocation *invocation, const struct plan *
 /* Prints those that only the node knows: that its own definitions file would undo a change. */
 void apply_warn_of_defined(const struct invocation *invocation, const struct plan *plan,
                            struct client_pool *pool);
+/* Previews the entries whose filter or templates are new, and warns of those that select nothing or
+ * fail. */
+void apply_warn_of_previews(const struct invocation *invocation, const struct definitions_run *run);
 /* Names each credential of the file that cannot be read, or that differs and is not sent. */
 void apply_warn_of_credentials(const struct definitions_run *run, struct client_pool *pool);
 

@@ -135,12 +135,24 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
     add_names(out, deliveries, count > 1);
 }
 
+static void add_error(struct encoder *out, const json_t *error)
+{
+    const json_t *text = json_object_get(error, "text");
+    long long status = json_count_of(error, "status");
+    if (json_string_length(text) == 0 && status != 0 && terminal_is_output())
+        encoder_print(out, "status %lld", status);
+    else
+        value_format(out, VALUE_TEXT, text);
+}
+
 void value_format(struct encoder *out, enum value_kind kind, const json_t *value)
 {
     if (value == NULL || json_is_null(value)) {
         encoder_u8(out, kind == VALUE_LIMIT ? '*' : '-');
     } else if (kind == VALUE_DELIVERIES) {
         add_deliveries(out, value);
+    } else if (kind == VALUE_ERROR) {
+        add_error(out, value);
     } else if (json_is_string(value)) {
         add_string(out, kind, value);
     } else if (json_is_boolean(value)) {

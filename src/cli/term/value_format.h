@@ -22,6 +22,7 @@ enum value_kind {
     VALUE_AGE,    /* The time since then: 5s, 12m, 3h, 9d. */
     /* The unfinished deliveries of a message: "2:dead 3:retrying". */
     VALUE_DELIVERIES,
+    VALUE_ERROR, /* The text of a delivery's error. Without one, a terminal shows its status. */
 };
 
 /* Appends the value, or "-" if it is null or missing. A list of strings is separated by commas. */
