@@ -176,11 +176,13 @@ int apply_erase(struct store *store, const struct command *command, struct comma
     if (rc != 0)
         return command_error(error, rc, "erase");
     struct topic_state *topic = machine_topic(store, records.topic_id);
-    if (topic == NULL) {
+    bool is_of_purge = records.topic_id == 0 && records.kind == RECORDS_RUNS &&
+                       store->level >= FEATURE_LEVEL_PURGED_RUNS;
+    if (topic == NULL && !is_of_purge) {
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    result->topic_id = topic->id;
+    result->topic_id = records.topic_id;
     result->id = records.audit_id;
     if (records.kind == RECORDS_MESSAGES)
         rc = remove_messages(store, topic, &records, result, error);

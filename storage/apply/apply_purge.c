@@ -12,6 +12,10 @@ static const enum database purged[] = {
     DATABASE_OUT,       DATABASE_DELIVERY, DATABASE_DELIVERY_STATE,
     DATABASE_RETRY_DUE, DATABASE_BLOCKED,  DATABASE_BLOCKED_FIRST};
 
+/* The small rows of a topic, which go after its messages. */
+static const enum database by_topic[] = {DATABASE_KEY_INDEX, DATABASE_SCHEDULED_ID, DATABASE_LINK,
+                                         DATABASE_FORMER, DATABASE_TOMBSTONE};
+
 /* Returns an upper bound of the settled deliveries in the row. */
 static uint32_t settled_in(enum database database, const struct cursor *cursor)
 {
@@ -219,14 +223,31 @@ static int topic_purge_step(struct store *store, uint32_t topic_id, uint32_t row
         rc = purge_scheduled(store, topic_id, rows - *ret_gone, &gone, error);
         *ret_gone += gone;
     }
-    static const enum database by_topic[] = {DATABASE_KEY_INDEX, DATABASE_SCHEDULED_ID,
-                                             DATABASE_LINK, DATABASE_FORMER, DATABASE_TOMBSTONE};
     for (size_t i = 0; rc == 0 && i < sizeof by_topic / sizeof *by_topic && *ret_gone < rows; i++) {
         rc = purge_database(store, by_topic[i], key_of_u32(topic_id), rows - *ret_gone, &gone,
                             error);
         *ret_gone += gone;
     }
     return rc;
+}
+
+static bool has_row(struct transaction *transaction, enum database database, struct key prefix)
+{
+    struct cursor cursor = {0};
+    int rc = cursor_open_lenient(transaction, database, key_slice(&prefix), &cursor, NULL);
+    bool has = rc == 0 ? cursor_within(&cursor, key_slice(&prefix)) : rc != ERR_END;
+    cursor_close(&cursor);
+    return has;
+}
+
+bool topic_has_rows(struct transaction *transaction, uint32_t topic_id)
+{
+    struct key prefix = key_of_u32(topic_id);
+    bool has = has_row(transaction, DATABASE_LOG, prefix) ||
+               has_row(transaction, DATABASE_SCHEDULE, prefix);
+    for (size_t i = 0; !has && i < sizeof by_topic / sizeof *by_topic; i++)
+        has = has_row(transaction, by_topic[i], prefix);
+    return has;
 }
 
 /* The purge ends with the first step that finds nothing. */

@@ -156,7 +156,8 @@ bool ledger_record_topic(struct world *world, const struct command *command,
         record_expire(world, command);
         return true;
     case COMMAND_ERASE:
-        record_erase(world, index);
+        if (result->topic_id != 0) /* Otherwise a purge rewrites runs. */
+            record_erase(world, index);
         return true;
     case COMMAND_PURGE:
     case COMMAND_TOPIC_PURGE:

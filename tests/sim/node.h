@@ -22,6 +22,7 @@
 #include "raft/cluster/sender.h"
 #include "raft/core/replica.h"
 #include "src/delivery/leadership_transfer.h"
+#include "src/leader/purge.h"
 #include "src/leader/retention.h"
 #include "src/replication/proposer.h"
 #include "storage/apply/store.h"
@@ -143,6 +144,7 @@ struct node {
     bool raising;           /* A higher level is proposed. */
     bool maintenance_works; /* Scans, proposes or pauses. */
     uint32_t replay_id;
+    struct purge purge;
     struct retention retention;
     /* What the oracle has seen of this process. */
     uint64_t seen_commit;
