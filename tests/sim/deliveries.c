@@ -5,6 +5,7 @@
 #include "src/delivery/bucket.h"
 #include "src/delivery/order.h"
 #include "src/delivery/pipeline.h"
+#include "src/delivery/pipeline_internal.h"
 #include "src/delivery/releases.h"
 #include "src/delivery/scheduler.h"
 #include "storage/db/deferred.h"
@@ -34,6 +35,18 @@ static struct publisher_options mistake(const struct publisher_options *options)
     if (long_backoffs)
         mistaken.retry_seconds_max = 3600;
     return mistaken;
+}
+
+void __real_pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                           struct pipeline_effects *effects);
+void __wrap_pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                           struct pipeline_effects *effects);
+void __wrap_pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                           struct pipeline_effects *effects)
+{
+    __real_pipeline_grant(pipeline, most, now_ms, effects);
+    if (mutant_now == MUTANT_STRICT_KEYLESS && pipeline->options.ordering == ORDERING_STRICT)
+        effects->grant.open_keys = NULL;
 }
 
 struct pipeline *__real_pipeline_new(const struct pipeline_view *view, uint64_t seed);

@@ -60,8 +60,8 @@ static void test_a_manual_retry_during_a_read(void **state)
     fixture_close(&fixture);
 }
 
-/* A grant is proposed under ORDERING_STRICT and applied under ORDERING_KEY. Its message holds no
- * key when it fails, as in the store. */
+/* A grant is proposed under ORDERING_STRICT and applied under ORDERING_KEY. If the store has no key
+ * for its message, the message holds none when it fails. */
 static void test_the_ordering_changes_during_a_grant(void **state)
 {
     struct pipeline_fixture fixture;
@@ -92,6 +92,34 @@ static void test_the_ordering_changes_during_a_grant(void **state)
     assert_int_equal(fixture.effects.grant.parked_count, 0);
     assert_int_equal(fixture.effects.grant.open_count, 1);
     fixture_close(&fixture);
+}
+
+/* The store keeps the messages of a strict batch together only if they have no key. */
+static void test_a_strict_grant_has_keys_unless_it_opens_a_batch(void **state)
+{
+    static const enum publisher_type types[] = {PUBLISHER_HTTP, PUBLISHER_PUBSUB, PUBLISHER_LINK};
+    static const struct restrictions batches = {.sequences = true};
+    (void)state;
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        struct pipeline_fixture fixture;
+        struct pipeline_view view = view_of_publisher(NEW, NEW + 1);
+        view.publisher.options.type = types[i];
+        view.publisher.options.ordering = ORDERING_STRICT;
+        view.publisher.options.chunk_size = 10;
+        fixture_open(&fixture, &view);
+        pipeline_restrict(fixture.pipeline, &batches);
+        struct prefetched messages[] = {fixture_message(&fixture, NEW, 0),
+                                        fixture_message(&fixture, NEW + 1, 0)};
+        messages[0].key = 5;
+        messages[1].key = 6;
+        fixture_step(&fixture);
+        fixture_feed(&fixture, messages, 2);
+        const struct command_grant *grant = &fixture.effects.grant;
+        assert_int_equal(grant->open_count, types[i] == PUBLISHER_HTTP ? 1 : 2);
+        assert_int_equal(grant->open_keys == NULL ? 0 : grant->open_keys[0],
+                         types[i] == PUBLISHER_HTTP ? 5 : 0);
+        fixture_close(&fixture);
+    }
 }
 
 /* A user's decision while the counts are being read: they are read again. */
@@ -627,6 +655,7 @@ int main(void)
         cmocka_unit_test(test_a_refused_grant_and_an_accepted_retry),
         cmocka_unit_test(test_a_manual_retry_during_a_read),
         cmocka_unit_test(test_the_ordering_changes_during_a_grant),
+        cmocka_unit_test(test_a_strict_grant_has_keys_unless_it_opens_a_batch),
         cmocka_unit_test(test_a_decision_while_counts_are_read),
         cmocka_unit_test(test_a_decision_while_keys_are_read),
         cmocka_unit_test(test_a_pause_after_an_update),
