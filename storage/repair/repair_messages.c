@@ -169,6 +169,17 @@ static int index_run(struct repair *repair, struct slice key, struct slice conte
     return rc;
 }
 
+/* Nothing else would remove the rest of a run that has lost its first chunk. */
+static int drop_if_orphan(struct repair *repair, struct slice key, struct slice content)
+{
+    (void)content;
+    if (key.length < sizeof(uint64_t))
+        return ERR_CORRUPT;
+    return repair_has(repair, DATABASE_MESSAGE, key_of_u64(get_key_u64(key.data)))
+               ? 0
+               : record_delete(repair->transaction, DATABASE_CHUNK, key, repair->error);
+}
+
 /* ---- What is lost ---- */
 
 /* Consecutive ids of one topic's lost messages. */
@@ -344,6 +355,8 @@ int repair_messages(struct repair *repair)
         rc = repair_each(repair, DATABASE_SCHEDULED_ID, check_scheduled_id);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_MESSAGE, index_run);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_CHUNK, drop_if_orphan);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_SCHEDULE, count_scheduled);
     for (uint32_t id = 0; rc == 0 && (topic = table_next(&store->topics, &id)) != NULL;)

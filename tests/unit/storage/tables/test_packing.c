@@ -377,6 +377,17 @@ static void test_packing_passes_only_the_runs_that_are_damaged_or_too_large(void
     end();
 }
 
+static void test_a_repair_leaves_no_chunk_of_a_lost_run(void **state)
+{
+    (void)state;
+    begin(FEATURE_LEVEL_KNOWN);
+    publish(20, 1000, TOPICS);
+    assert_int_not_equal(rows(DATABASE_CHUNK), 0);
+    assert_int_equal(harm_and_repair(DATABASE_MESSAGE), 20);
+    assert_int_equal(rows(DATABASE_CHUNK), 0);
+    end();
+}
+
 /* ---- Budgets ---- */
 
 struct spent {
@@ -441,6 +452,7 @@ int main(void)
         cmocka_unit_test(test_steps_at_random_places_change_no_message_and_keep_no_erased_text),
         cmocka_unit_test(test_a_damaged_block_loses_at_most_64_messages_and_its_tables_none),
         cmocka_unit_test(test_packing_passes_only_the_runs_that_are_damaged_or_too_large),
+        cmocka_unit_test(test_a_repair_leaves_no_chunk_of_a_lost_run),
         cmocka_unit_test(test_unpacking_counts_as_work_whatever_is_cached),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
