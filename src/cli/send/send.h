@@ -26,10 +26,10 @@ enum send_result {
 };
 
 /* Sends a request, and retries transient failures for --retry-seconds. Its idempotency key makes
- * that safe. The `first` request of a run is not retried if no node can be reached. Errors go to
- * standard error. */
+ * that safe. The `first` request of a run is not retried if no node can be reached. Sets *in_doubt
+ * if a failed attempt may have been stored. Errors go to standard error. */
 enum send_result send_with_retries(const struct invocation *invocation, struct client *client,
-                                   const struct client_request *request, bool first,
+                                   const struct client_request *request, bool first, bool *in_doubt,
                                    struct answer *ret_answer);
 
 /* Publishes the messages of standard input. Returns the exit status. */
