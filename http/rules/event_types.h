@@ -3,6 +3,7 @@
  *
  *     # A comment.
  *     order.paid    An order was paid.
+ *     order.sent:   An order was sent.
  *     user.deleted
  *
  * Thread: one at a time; reading the file blocks. */
@@ -22,6 +23,8 @@ struct event_types {
     struct arena arena;
     struct listed_type *all;
     uint32_t count;
+    const char *doubt; /* Why the file is probably misread; NULL: no reason. */
+    unsigned doubt_line;
 };
 
 /* Leaves *ret_types alone after an error, which names the file and the line. */
