@@ -245,22 +245,55 @@ def test_the_next_address_follows_one_that_keeps_failing(asking, new_service, fa
 
 def test_bad_messages_do_not_drive_the_others_to_a_failing_address(asking, new_service):
     port = free_port()
-    new_service(lambda _, payload: 404 if payload % 5 else 200, host=HOSTS[0], port=port)
-    sick = new_service(lambda *_: 404, host=HOSTS[1], port=port)
-    asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, dead_statuses=[404])
+    new_service(lambda _, payload: 500 if payload % 5 else 200, host=HOSTS[0], port=port)
+    sick = new_service(lambda *_: 500, host=HOSTS[1], port=port)
+    asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, dead_statuses=[500])
     asking.publish_many(range(20))
     asking.wait_backlog(1)
     assert sick.requests == []
+
+
+def test_a_wrong_password_moves_nobody_to_another_address(asking, new_service):
+    """All publishers of a name share its addresses."""
+    port = free_port()
+    new_service(lambda _, payload: 401 if payload else 200, host=HOSTS[0], port=port)
+    standby = new_service(lambda *_: 503, host=HOSTS[1], port=port)
+    asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, dead_statuses=[401])
+    asking.wait_state(asking.publish_many(range(8))[-1], "dead")
+    asking.topic("other")
+    asking.publisher(f"http://shop.test:{port}/", "other")
+    time.sleep(1.1)  # The next failure closes the connection that both would use.
+    asking.wait_state(asking.publish(8)["id"], "dead")
+    asking.wait_state(asking.publish(0, "other")["id"], "delivered")
+    assert standby.requests == []
+
+
+def test_an_address_whose_handshake_fails_loses_its_turn(asking, names, new_service, authority):
+    names.addresses["shop.test"] = HOSTS[:2]
+    port = free_port()
+    for host, name in zip(HOSTS, ["shop.test", "other.test"]):
+        new_service(lambda *_: 500, tls=authority.server(name), host=host, port=port)
+    asking.publisher(
+        f"https://shop.test:{port}/", ca_certificate=authority.file.read_text(),
+        max_in_flight=1, dead_statuses=[500], seconds_retry=1, retry_max_seconds=1,
+    )  # fmt: skip
+    asking.wait_state(asking.publish_many(range(5))[-1], "dead")
+    classes = []
+    for payload in range(4):
+        time.sleep(1.1)  # Each failure closes its connection.
+        [delivery] = asking.wait_state(asking.publish(payload)["id"], "dead")["deliveries"]
+        classes += [each["class"] for each in delivery["history"]]
+    assert "tls" in classes and classes[-3:] == ["http_5xx"] * 3
 
 
 def test_a_silent_address_gets_no_turn_after_failures(asking, names, new_service):
     """Otherwise a run of refused messages would wait for it again and again."""
     names.addresses["shop.test"] = HOSTS[:2]
     port = free_port()
-    new_service(lambda _, payload: 404 if payload else 200, host=HOSTS[1], port=port)
+    new_service(lambda _, payload: 500 if payload else 200, host=HOSTS[1], port=port)
     with silent_port(HOSTS[0], port) as silent:
         asking.publisher(
-            f"http://shop.test:{port}/", max_in_flight=1, seconds_timeout=4, dead_statuses=[404]
+            f"http://shop.test:{port}/", max_in_flight=1, seconds_timeout=4, dead_statuses=[500]
         )
         asking.wait_state(asking.publish(0)["id"], "delivered")
         light(silent)  # A request that went there now would time out.
