@@ -613,6 +613,33 @@ static void test_waiting_requests_keep_to_the_rate(void **state)
     fixture_close(&fixture);
 }
 
+/* Only a message that the target has refused without a request gives its token back. */
+static void test_an_unfit_message_uses_no_rate_limit(void **state)
+{
+    (void)state;
+    for (int is_unfit = 0; is_unfit < 2; is_unfit++) {
+        struct pipeline_fixture fixture;
+        struct delivery_send send;
+        struct pipeline_view view = view_of_publisher(NEW, NEW + 1);
+        view.publisher.options.rate_limit_per_second = 2;
+        fixture_open(&fixture, &view);
+        const struct prefetched messages[] = {fixture_message(&fixture, NEW, 0),
+                                              fixture_message(&fixture, NEW + 1, 0)};
+        fixture_step(&fixture);
+        fixture_feed(&fixture, messages, 2);
+        fixture_apply(&fixture, PIPELINE_GRANT, 0);
+        const struct attempt unfit = {.class = ATTEMPT_POLICY};
+        const struct attempt dead = {.class = ATTEMPT_HTTP_4XX, .status = 400};
+        const struct target_result result = {.token = fixture_send(&fixture, NEW),
+                                             .attempt = is_unfit ? &unfit : &dead,
+                                             .fault = FAULT_OF_MESSAGE};
+        assert_true(is_unfit || pipeline_admit(fixture.pipeline, result.token, NOW_MS));
+        assert_true(pipeline_report(fixture.pipeline, &result, NOW_MS));
+        assert_int_equal(pipeline_dispatch(fixture.pipeline, NOW_MS, &send), is_unfit);
+        fixture_close(&fixture);
+    }
+}
+
 /* ---- Who is to blame ---- */
 
 static const struct outcome *fail_with(struct pipeline_fixture *fixture, enum target_fault fault)
@@ -673,6 +700,7 @@ int main(void)
         cmocka_unit_test(test_a_request_is_held_back_while_it_waits),
         cmocka_unit_test(test_a_request_that_waits_too_long),
         cmocka_unit_test(test_waiting_requests_keep_to_the_rate),
+        cmocka_unit_test(test_an_unfit_message_uses_no_rate_limit),
         cmocka_unit_test(test_a_message_that_can_never_be_delivered),
         cmocka_unit_test(test_a_target_that_must_be_repaired),
     };

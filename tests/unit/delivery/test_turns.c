@@ -1,0 +1,107 @@
+/* Topics take turns in the scheduler: the time that a publisher waits for its step does not grow
+ * with the publishers of another topic. */
+#include "world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum {
+    SEEDS = 10,
+    CROWD_MIN = 40,
+    CROWDS_MAX = 3,
+    LOOK_US = 450, /* The scheduler's turn ends after four steps. */
+    TURNS_MAX = 4, /* From publishing to sending. */
+    MESSAGES = 5,
+};
+
+static void turn(struct world *world)
+{
+    world_run(world);
+    world_apply(world);
+    world_finish_all(world);
+}
+
+/* Returns the most turns that a message for one publisher took, beside crowds that always have
+ * work. With `is_among_them` the publisher has the first crowd's topic, so the rule is off for it. */
+static uint32_t turns_beside_crowds(uint64_t seed, bool is_among_them)
+{
+    struct world world;
+    uint32_t most = 0;
+    world_open_with(&world, seed, 8 * WORLD_PUBLISHERS);
+    world.steady = true;
+    uint32_t crowds = is_among_them ? 1 : 1 + (uint32_t)world_random(&world, CROWDS_MAX);
+    for (uint32_t i = 0; i < crowds; i++)
+        world_topic(&world);
+    for (uint64_t i = CROWD_MIN + world_random(&world, 20); i > 0; i--) {
+        uint32_t id = world_publisher(&world, 1 + (uint32_t)(i % crowds), 1, 100);
+        world.receivers[id] = world_random(&world, 2) ? RECEIVER_PICKY : RECEIVER_GOOD;
+    }
+    uint32_t topic = is_among_them ? 1 : world_topic(&world);
+    uint32_t healthy = world_publisher(&world, topic, 1, 100);
+    world_settle(&world);
+    world.look_us = LOOK_US;
+    for (uint32_t sent = 0; sent < MESSAGES; sent++) {
+        for (uint32_t i = is_among_them; i < crowds; i++)
+            world_publish(&world, 1 + i, 3);
+        for (uint64_t i = world_random(&world, 4); i > 0; i--)
+            turn(&world);
+        world_publish(&world, topic, 1);
+        uint32_t turns = 0;
+        for (; world_sends(&world, healthy) == sent && turns < 1000; turns++)
+            turn(&world);
+        most = turns > most ? turns : most;
+    }
+    world_close(&world);
+    return most;
+}
+
+static void test_a_publisher_does_not_wait_behind_the_crowds_of_other_topics(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+        assert_in_range(turns_beside_crowds(seed, false), 1, TURNS_MAX);
+    assert_true(turns_beside_crowds(1, true) > 2 * TURNS_MAX);
+}
+
+/* Whole topics lose their publishers while those wait for a step. */
+static void test_deletions_cost_no_other_publisher_its_turn(void **state)
+{
+    enum { TOPICS = 6, PUBLISHERS = 18 };
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world world;
+        bool is_deleted[1 + PUBLISHERS] = {false};
+        world_open(&world, seed);
+        world.steady = true;
+        for (uint32_t i = 0; i < TOPICS; i++)
+            world_topic(&world);
+        for (uint32_t i = 0; i < PUBLISHERS; i++)
+            world_publisher(&world, 1 + i % TOPICS, 1, 100);
+        world_settle(&world);
+        world.look_us = LOOK_US;
+        for (uint32_t topic = 1; topic <= TOPICS; topic++)
+            world_publish(&world, topic, MESSAGES);
+        for (uint32_t id = 1; id <= PUBLISHERS; id++) {
+            is_deleted[id] = world_random(&world, 3) > 0;
+            if (is_deleted[id])
+                world_delete(&world, id);
+            if (world_random(&world, 4) == 0)
+                turn(&world);
+        }
+        world_settle(&world);
+        for (uint32_t id = 1; id <= PUBLISHERS; id++)
+            assert_true(is_deleted[id] || world_counts(&world, id).delivered == MESSAGES);
+        world_close(&world);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_publisher_does_not_wait_behind_the_crowds_of_other_topics),
+        cmocka_unit_test(test_deletions_cost_no_other_publisher_its_turn),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
