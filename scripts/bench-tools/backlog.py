@@ -1,5 +1,6 @@
 """What the benchmarks of delivery share: a receiver and a backlog."""
 
+import socket
 import subprocess
 import sys
 import time
@@ -20,6 +21,17 @@ def build(place, name, *libraries):
     return program
 
 
+def wait_for_port(port: int) -> None:
+    """A request that came earlier would be refused, and wait for its retry."""
+    deadline = time.monotonic() + 30
+    while time.monotonic() < deadline:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                return
+        time.sleep(0.01)
+    sys.exit(f"bench: nothing listens on port {port}")
+
+
 class FastReceiver:
     """scripts/bench-tools/receiver.c, built for the run."""
 
@@ -28,11 +40,15 @@ class FastReceiver:
         self.scheme = "https" if "tls" in arguments else "http"
         self.port = free_port()
         self._command = [program, str(self.port), *arguments]
+        self._start()
+
+    def _start(self) -> None:
         self.process = subprocess.Popen(self._command, stdout=subprocess.PIPE, text=True)
+        wait_for_port(self.port)
 
     def start_again(self):
         self.close()
-        self.process = subprocess.Popen(self._command, stdout=subprocess.PIPE, text=True)
+        self._start()
 
     def url(self, path=""):
         return f"{self.scheme}://127.0.0.1:{self.port}/{path}"
@@ -47,13 +63,14 @@ class FastReceiver:
         self.process.wait()
 
 
-def make_certificate(place):
-    """For 127.0.0.1, signed by itself; returns its file and that of its key."""
+def make_certificate(place: Path, *addresses: str) -> tuple[Path, Path]:
+    """For 127.0.0.1 and these addresses, signed by itself; returns its file and that of its key."""
+    names = ",".join(f"IP:{address}" for address in ("127.0.0.1", *addresses))
     certificate, key = place / "certificate.pem", place / "key.pem"
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
          "-nodes", "-keyout", key, "-out", certificate, "-days", "2", "-subj", "/CN=bench",
-         "-addext", "subjectAltName=IP:127.0.0.1"],
+         "-addext", f"subjectAltName={names}"],
         check=True, capture_output=True,
     )  # fmt: skip
     return certificate, key

@@ -1,10 +1,13 @@
-"""What publishers whose targets hang or refuse cost those whose targets are fast."""
+"""What publishers whose targets fail cost those whose targets are fast. crowd.py has the rows with
+https endpoints."""
 
+import argparse
 import resource
 import socket
 import threading
 import time
 
+import crowd
 from backlog import FastReceiver, add_publisher, add_topic, fill
 from nodes import Node, free_port
 
@@ -12,6 +15,7 @@ EACH = 667  # Fast, hanging, refusing.
 MESSAGES = 60
 GAP_SECONDS = 0.5
 WAITING = 20  # For each of the bad ones, before the clock runs.
+PARTS = ["fan-out", *crowd.ROWS]
 
 
 class Hole:
@@ -60,7 +64,7 @@ def measure(node, topic, *beside):
         receiver.close()
 
 
-def bench(arguments):
+def fan_out(arguments: argparse.Namespace) -> None:
     print(
         f"\n{EACH} publishers with fast targets on one topic, alone and beside {EACH} whose "
         f"targets hang\nand {EACH} whose targets refuse, on one node: a message each "
@@ -87,3 +91,11 @@ def bench(arguments):
         )
     finally:
         node.close()
+
+
+def bench(arguments: argparse.Namespace) -> None:
+    parts = arguments.part or PARTS
+    if "fan-out" in parts:
+        fan_out(arguments)
+    if rows := [part for part in parts if part in crowd.ROWS]:
+        crowd.bench(arguments, rows)

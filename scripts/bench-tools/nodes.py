@@ -134,6 +134,11 @@ class Node:
         pid = self.process.pid
         return int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
 
+    def loop_waited_seconds(self) -> float:
+        """For how long that thread has waited for a core so far."""
+        pid = self.process.pid
+        return int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[1]) / 1e9
+
     def _memory_mib(self, kind):
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split(kind)[1].split()[0]) / 1024

@@ -1,7 +1,7 @@
 /* receiver.c - an HTTP receiver that is faster than what it measures.
  *
- *     receiver PORT [latency|pubsub]
- *     receiver PORT tls CERTIFICATE KEY
+ *     receiver PORT [latency] [tls CERTIFICATE KEY]
+ *     receiver PORT pubsub
  *
  * Answers 200 to every request on 127.0.0.1:PORT over kept-alive connections and counts them; on
  * SIGTERM it prints the count and ends. With `latency` a body is the time at which its message was
@@ -294,12 +294,13 @@ int main(int argc, char **argv)
     struct epoll_event events[EVENTS_MAX];
     char mark_listener, mark_end; /* Addresses that name the two. */
 
-    latencies.wanted = argc == 3 && strcmp(argv[2], "latency") == 0;
+    latencies.wanted = argc > 2 && strcmp(argv[2], "latency") == 0;
     speaks_pubsub = argc == 3 && strcmp(argv[2], "pubsub") == 0;
-    if (argc == 5 && strcmp(argv[2], "tls") == 0)
-        use_certificate(argv[3], argv[4]);
-    else if (argc != 2 && !latencies.wanted && !speaks_pubsub) {
-        fprintf(stderr, "usage: receiver PORT [latency|pubsub|tls CERT KEY]\n");
+    const int rest = 2 + latencies.wanted + speaks_pubsub;
+    if (argc == rest + 3 && !speaks_pubsub && strcmp(argv[rest], "tls") == 0)
+        use_certificate(argv[rest + 1], argv[rest + 2]);
+    else if (argc != rest) {
+        fprintf(stderr, "usage: receiver PORT [pubsub | [latency] [tls CERT KEY]]\n");
         return 2;
     }
     signal(SIGPIPE, SIG_IGN);
