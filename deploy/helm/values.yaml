@@ -88,6 +88,7 @@ definitionsConfigMap: ""
 # For webhooks to your customers: docs/customers.md.
 customerDisableAfter: "" # Such as 7d. An endpoint that fails for so long loses its backlog. Empty: never.
 customerHttpsOnly: false
+customerPortalName: "" # What customers read as the name of their portal. Empty: Webhooks.
 eventTypesConfigMap: "" # With the key event-types. Empty: none.
 
 # More entries for the container's env and volumeMounts, and for the pod's volumes. A variable

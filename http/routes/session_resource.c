@@ -40,6 +40,7 @@ static void send_session(struct request *request, const struct backend_caller *c
     json_member_string(&json, "version", POSTOFFICE_VERSION);
     json_member_u64(&json, "level", status.level);
     write_event_types(&json, caller == NULL ? NULL : request->server->options.event_types);
+    json_member_string(&json, "portal_name", request->server->options.portal_name);
     json_write_end(&json, '}');
     request_header(request, "cache-control", slice_text("no-store"));
     request_send_json(request, 200);

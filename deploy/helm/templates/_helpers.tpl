@@ -121,7 +121,7 @@ volumes of the release's name keep it, if Helm can see them.
 {{- $others := list "global" "enabled" "fullnameOverride" "replicas"
   "existingSecret" "resources" "openshift" "nodeSelector" "tolerations" "affinity"
   "topologySpreadConstraints" "priorityClassName" "serviceAccountName" "podLabels" "podAnnotations"
-  "customerDisableAfter" "customerHttpsOnly" "eventTypesConfigMap"
+  "customerDisableAfter" "customerHttpsOnly" "customerPortalName" "eventTypesConfigMap"
   "retentionMin" "compress" "definitionsConfigMap" "extraEnv" "extraVolumeMounts" "extraVolumes" }}
 {{- $unknown := list }}
 {{- range $key, $value := .Values }}

@@ -53,6 +53,9 @@
 {{- with .Values.customerHttpsOnly }}
 - {name: POSTOFFICE_CUSTOMER_HTTPS_ONLY, value: {{ quote . }}}
 {{- end }}
+{{- with .Values.customerPortalName }}
+- {name: POSTOFFICE_CUSTOMER_PORTAL_NAME, value: {{ quote . }}}
+{{- end }}
 {{- if .Values.eventTypesConfigMap }}
 - {name: POSTOFFICE_EVENT_TYPES_FILE, value: /event-types/event-types}
 {{- end }}
