@@ -1,60 +1,10 @@
 #include "http/rules/host_troubles.h"
 
+#include "http/rules/publisher_trouble.h"
 #include "storage/model/pause.h"
 #include "storage/model/target_host.h"
 
 #include <search.h>
-#include <stdio.h>
-
-enum { CAUSE_SIZE = 32 };
-
-static const char *failure_words(const struct attempt *error, char text[CAUSE_SIZE])
-{
-    static const char *const words[ATTEMPT_CLASS_LAST + 1] = {
-        [ATTEMPT_TIMEOUT] = "no answer in time",
-        [ATTEMPT_CONNECT] = "no connection",
-        [ATTEMPT_DNS] = "no address",
-        [ATTEMPT_TLS] = "TLS fails",
-        [ATTEMPT_POLICY] = "address not allowed",
-        [ATTEMPT_EXPIRED] = "messages expired",
-    };
-    if (diagnosis_was_unfit(error))
-        return "request cannot be made";
-    if (error->status == 0)
-        return words[error->class] != NULL ? words[error->class] : "no valid answer";
-    snprintf(text, CAUSE_SIZE, "answers %u", error->status);
-    return text;
-}
-
-static const char *cause_words(const struct publisher_view *view, enum cause cause,
-                               char text[CAUSE_SIZE])
-{
-    switch (cause) {
-    case CAUSE_PAUSED:
-        return "paused";
-    case CAUSE_ABSENT:
-        return "does not poll";
-    case CAUSE_CIRCUIT_OPEN:
-        return failure_words(&view->circuit.error, text);
-    case CAUSE_RETRY_AFTER:
-    case CAUSE_THROTTLED:
-        return "takes no more";
-    case CAUSE_RATE_LIMIT:
-        return "at the rate limit";
-    case CAUSE_UNDECIDED:
-    case CAUSE_AMBIGUOUS:
-        return "outcome unknown";
-    case CAUSE_BLOCKED:
-    case CAUSE_FAILING:
-    case CAUSE_REJECTED:
-    case CAUSE_RETRYING:
-    case CAUSE_DEAD:
-        return view->counts.last_error_ms != 0 ? failure_words(&view->counts.last_error, text)
-                                               : "behind";
-    default:
-        return diagnosis_is_replay(view, cause) ? "gets a replay" : "behind";
-    }
-}
 
 /* A diagnosis names a 410 in its text, which is not shown for a host. */
 static struct slice detail_of(enum trouble_kind kind, const struct publisher_view *view,
@@ -96,32 +46,37 @@ void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
     struct trouble_list *list = hosts->list;
     const struct publisher_counts *counts = &view->counts;
     struct arena scratch = {0};
-    char cause[CAUSE_SIZE];
+    char cause[PUBLISHER_TROUBLE_CAUSE_SIZE];
     if (list == NULL || kind == TROUBLE_KIND_COUNT)
         return;
     struct slice host = target_host(view->publisher.options.target, &scratch);
     struct slice reason = arena_copy(
         &scratch, diagnosis->cause == CAUSE_PAUSED ? view->publisher.pause_reason : slice_text(""));
     struct host_trouble *trouble = find_or_add(
-        hosts, (struct host_trouble){.kind = kind,
-                                     .host = (const char *)host.data,
-                                     .pause_reason = (const char *)reason.data,
-                                     .cause = cause_words(view, diagnosis->cause, cause)});
+        hosts,
+        (struct host_trouble){.kind = kind,
+                              .host = (const char *)host.data,
+                              .pause_reason = (const char *)reason.data,
+                              .cause = publisher_trouble_cause(view, diagnosis->cause, cause)});
     arena_close(&scratch);
     bool waits = diagnosis_holds(diagnosis);
     uint64_t since_ms = waits ? counts->oldest_undelivered_ms : 0;
-    trouble->messages += waits                       ? counts->backlog
-                         : kind == TROUBLE_AMBIGUOUS ? counts->ambiguous
-                                                     : counts->dead;
+    trouble->messages += publisher_trouble_messages(view, diagnosis);
     uint64_t rank = publisher_trouble_rank(&view->publisher, since_ms);
     if (trouble->publishers++ > 0 && rank >= trouble->first_rank)
         return;
     trouble->has_own = view->publisher.options.of_customer != CUSTOMER_YES;
     trouble->first_rank = rank;
+    trouble->diagnosis = cause_text(diagnosis->cause);
+    const char *title = trouble->first.title != NULL
+                            ? trouble->first.title
+                            : publisher_trouble_title(list, view, diagnosis->cause);
     trouble->first =
         (struct trouble_entry){.topic = arena_copy(list->arena, view->publisher.topic),
                                .publisher_id = view->publisher.id,
                                .since_ms = since_ms,
+                               .title = title,
+                               .remedy = publisher_trouble_remedy(view, diagnosis),
                                .text = troubles_print(list, "%s", diagnosis->text),
                                .detail = arena_copy(list->arena, detail_of(kind, view, diagnosis)),
                                .advice = diagnosis->advice,

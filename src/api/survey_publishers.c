@@ -3,7 +3,7 @@
  * the others are only counted. */
 #include "survey.h"
 
-#include "http/rules/diagnosis.h"
+#include "http/rules/publisher_trouble.h"
 #include "storage/model/pause.h"
 
 /* Dead letters may lie for months. They are a trouble while their publisher has failures. */
@@ -168,6 +168,9 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct publ
         .topic = view->publisher.topic,
         .publisher_id = view->publisher.id,
         .since_ms = waits ? view->counts.oldest_undelivered_ms : 0,
+        .title = publisher_trouble_title(list, view, diagnosis->cause),
+        .remedy = publisher_trouble_remedy(view, diagnosis),
+        .messages = publisher_trouble_messages(view, diagnosis),
         .text = troubles_print(list, "%s%s%s",
                                waits ? troubles_waiting(list, view->counts.backlog) : "",
                                waits ? " " : "", diagnosis->text),

@@ -91,7 +91,13 @@ bool survey_offer_quota(struct survey *survey, struct trouble_entry *entry)
     uint64_t before = topic->options.max_backlog_bytes;
     if (before != 0 && before <= offer->mib * MIB) /* It has just been set. */
         return false;
-    const char *name = (const char *)arena_copy(list->arena, topic->options.name).data;
+    list->quota_topic = arena_copy(list->arena, topic->options.name);
+    const char *name = (const char *)list->quota_topic.data;
+    entry->remedy = troubles_print(
+        list,
+        "Give topic %s a quota of %" PRIu64
+        " MiB, which permanently removes its oldest delivered or discarded messages.",
+        name, offer->mib);
     entry->advice = troubles_print(
         list,
         "%s To make space at once, give topic %s a quota of %" PRIu64

@@ -2553,6 +2553,20 @@ export interface components {
              * @description For a publisher, the time of its oldest waiting message.
              */
             since: string | null;
+            /** @description One line that says what is wrong, and with what. Leaders before 1.2.0 omit it. */
+            title?: string;
+            /** @description The step that ends the problem soonest. `advice` has all steps. Leaders before 1.2.0 omit it. */
+            remedy?: string;
+            /**
+             * Format: int64
+             * @description The number of messages that wait, have failed or were dropped, if it is known. Leaders before 1.2.0 omit it.
+             */
+            messages?: number | null;
+            /**
+             * Format: int64
+             * @description The size of the store or topic that is short of space. Leaders before 1.2.0 omit it.
+             */
+            bytes?: number | null;
             /** @description A description of the problem. */
             text: string;
             /** @description A reason, or the text of the last failure. */
@@ -2592,6 +2606,12 @@ export interface components {
              * @description The time of its oldest waiting message.
              */
             since: string | null;
+            /** @description One line that says what is wrong, and with what. Leaders before 1.2.0 omit it. */
+            title?: string;
+            /** @description The step that ends the problem soonest. `advice` has all steps. Leaders before 1.2.0 omit it. */
+            remedy?: string;
+            /** @description The `cause` in the diagnosis of that publisher. Leaders before 1.2.0 omit it. */
+            diagnosis_cause?: string;
             /** @description A description of the problem. */
             text: string;
             /** @description A reason, or the text of the last failure. */
@@ -2626,6 +2646,8 @@ export interface components {
             data: components["schemas"]["Trouble"][];
             /** @description The problems of publishers, grouped by host: the 20 largest groups of each kind. */
             hosts?: components["schemas"]["HostTrouble"][];
+            /** @description The topic for which the remedy of a full store offers a quota. Leaders before 1.2.0 omit it. */
+            quota_topic?: string | null;
             /**
              * Format: int64
              * @description The publisher whose undelivered messages take the most space.
@@ -2881,6 +2903,8 @@ export interface components {
             expires_at: string | null;
             /** @description --cluster-name of this node. */
             cluster_name: string | null;
+            /** @description --customer-portal-name of this node. Nodes before 1.2.0 omit it. */
+            portal_name?: string;
             /**
              * Format: int64
              * @description The id of the node that responds.
