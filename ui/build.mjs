@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib'
 
 const here = new URL('.', import.meta.url).pathname
 const dist = `${here}dist`
-const limitBytes = 160_000 // Of all files together, compressed.
+const limitBytes = 165_000 // Of all files together, compressed.
 const licensed = [
     'preact',
     '@preact/signals',

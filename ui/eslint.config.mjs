@@ -19,6 +19,13 @@ export default tseslint.config(
             // An answer is JSON of the type that openapi.json gives it.
             '@typescript-eslint/no-unnecessary-type-parameters': 'off',
             eqeqeq: ['error', 'always', { null: 'ignore' }],
+            'no-restricted-syntax': [
+                'error',
+                {
+                    selector: "CallExpression[callee.name='term'] :matches(TemplateLiteral, CallExpression, BinaryExpression[operator='+'])",
+                    message: 'A finished text can hold a user’s name. Use term as the tag of a template.',
+                },
+            ],
             'no-restricted-properties': [
                 'error',
                 ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(

@@ -4,7 +4,8 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import { Dialog } from './parts/dialog.tsx'
 import { isForPage, keysAreOn, switchKeys } from './state/keys.ts'
 import { go } from './state/route.ts'
-import { seesAll, term } from './state/session.ts'
+import { hasOneTopic, isCustomer, seesAll } from './state/session.ts'
+import { term } from './words/portal.ts'
 
 const pages: Record<string, [string, string]> = {
     o: ['./', 'Overview'],
@@ -17,7 +18,8 @@ const pages: Record<string, [string, string]> = {
 }
 
 function reachable(): [string, [string, string]][] {
-    return Object.entries(pages).filter(([, [path]]) => path !== 'cluster' || seesAll.value)
+    const hidden = [seesAll.value ? '' : 'c', isCustomer.value ? 'o' : '', hasOneTopic.value ? 't' : '']
+    return Object.entries(pages).filter(([key]) => !hidden.includes(key))
 }
 
 const inTables: [string, string][] = [

@@ -8,6 +8,7 @@ import { Name } from '../parts/name.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
 import { count, counted } from '../words/number.ts'
+import { OrderWarning } from './order-warning.tsx'
 
 export type HostAction = 'pause' | 'resume' | 'replay'
 
@@ -122,6 +123,7 @@ export function HostDialog(props: { host: string; action: HostAction; pausedLike
             action={carryOut}
         >
             {action === 'resume' ? <Reasons of={steps ?? []} chosen={chosen} onChange={setTicked} /> : null}
+            {action === 'replay' ? <OrderWarning of={all.map((step) => step.publisher)} /> : null}
             <p>{steps === undefined ? 'Counting…' : steps.length === 0 ? 'No publishers match.' : explanations[action]}</p>
             <Trouble problem={planning.problem} />
             <ul class="small">

@@ -130,9 +130,10 @@ export function Add(props: Props) {
                     >
                         <input
                             class="field short"
-                            type="number"
-                            min="1"
-                            max="65535"
+                            // A field of the type number would turn a typed 1,5 into 15.
+                            type="text"
+                            inputMode="numeric"
+                            pattern="[0-9]*"
                             value={id}
                             onInput={(event) => {
                                 setId(event.currentTarget.value)

@@ -3,8 +3,8 @@
 import type { Page } from '../api/schema.ts'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { term } from '../state/session.ts'
 import { endOf, type Happened } from '../words/happened.ts'
+import { term } from '../words/portal.ts'
 
 const historyDays = 30
 

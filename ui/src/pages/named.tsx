@@ -5,7 +5,7 @@ import { Loaded } from '../parts/loaded.tsx'
 import { NameLink } from '../parts/name.tsx'
 import { useResource } from '../state/resource.ts'
 import { go } from '../state/route.ts'
-import { term } from '../state/session.ts'
+import { term } from '../words/portal.ts'
 
 export function NamedPublisher({ name, rest }: { name: string; rest: string }) {
     const found = useResource<PublisherPage>('api/publishers', { name, limit: 100 })

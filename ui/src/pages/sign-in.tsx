@@ -1,10 +1,10 @@
 /* Signing in. Afterwards one is where one was, or wanted to be. */
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { cameByLink, isCustomer, linkHasEnded, session, signIn } from '../state/session.ts'
+import { cameByLink, isCustomer, linkHasEnded, portalName, session, signIn, usualPortalName } from '../state/session.ts'
 
 function TokenForm() {
     const [token, setToken] = useState('')
@@ -43,7 +43,7 @@ function TokenForm() {
             </button>
             {problem?.status === 401 ? (
                 <p class="trouble" role="alert">
-                    This token is not valid. It may have expired, have been revoked, or belong to another cluster.
+                    This token is not valid. It may have expired, have been revoked, or belong to another installation.
                 </p>
             ) : (
                 <Trouble problem={problem} />
@@ -55,7 +55,14 @@ function TokenForm() {
 const newLink = 'Go back to the page that led you here, and open it again from there.'
 
 export function SignIn() {
-    if (linkHasEnded.value || cameByLink()) {
+    const hasLink = linkHasEnded.value || cameByLink()
+    // Nobody knows yet who has come. A vendor that has named its portal expects customers.
+    const isPortal = hasLink || portalName() !== usualPortalName
+    const name = isPortal ? portalName() : 'Postoffice'
+    useEffect(() => {
+        document.title = name
+    }, [name])
+    if (hasLink) {
         return (
             <div class="door">
                 <main>
@@ -73,16 +80,21 @@ export function SignIn() {
         <div class="door">
             <main>
                 <h1 tabIndex={-1}>
-                    Postoffice <span class="soft">{session.value?.cluster_name}</span>
+                    <bdi>{name}</bdi> <span class="soft">{isPortal ? '' : session.value?.cluster_name}</span>
                 </h1>
                 <TokenForm />
                 <details>
                     <summary>Where do I get a token?</summary>
-                    <p>
-                        Ask the operator of this cluster. An admin can create a token on the page{' '}
-                        <b>Tokens</b>, or with this command:
-                    </p>
-                    <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
+                    {isPortal ? (
+                        <p>Ask the provider of this service.</p>
+                    ) : (
+                        <>
+                            <p>
+                                Ask the operator of this cluster. An admin can create a token on the page <b>Tokens</b>, or with this command:
+                            </p>
+                            <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
+                        </>
+                    )}
                 </details>
             </main>
         </div>

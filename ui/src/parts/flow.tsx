@@ -2,6 +2,7 @@
  * topic. */
 import { marks, ranges, seriesOf, useRange, useStats } from '../state/series.ts'
 import { markWord, type Happened } from '../words/happened.ts'
+import { term } from '../words/portal.ts'
 import { Chart, type Line } from './chart.tsx'
 import { Loaded } from './loaded.tsx'
 
@@ -65,7 +66,7 @@ export function Flow(props: {
                                 minutes={minutes}
                                 events={marks(props.happened ?? [], markWord)}
                                 lines={[
-                                    { name: 'messages', colour: 'link', filled: true, values: series.backlog },
+                                    { name: term('messages'), colour: 'link', filled: true, values: series.backlog },
                                 ]}
                             />
                         </div>

@@ -1,6 +1,6 @@
 /* Marks: each state has a shape of its own, so that it reads without colour. */
 import type { DeliveryState } from '../api/schema.ts'
-import { term } from '../state/session.ts'
+import { term } from '../words/portal.ts'
 import type { Mark as Shape, Tone } from '../words/reason.ts'
 
 const shapes: Record<Shape, preact.ComponentChildren> = {

@@ -6,7 +6,7 @@ import { resource } from './resource.ts'
 
 /** Requests that were in flight during the change end after it. */
 function hasStoppedAtChange({ last_delivered_at: delivered, updated_at: changed, seconds_timeout: timeout }: Publisher): boolean {
-    return delivered !== null && changed !== null && Date.parse(delivered) <= Date.parse(changed) + timeout * 1000
+    return changed !== null && (delivered === null || Date.parse(delivered) <= Date.parse(changed) + timeout * 1000)
 }
 
 /** Counts the newest messages since the change, or gives 0 if one of them has passed the filter. */

@@ -1,5 +1,6 @@
 /* What happened, from GET /api/history, as sentences. */
 import type { components } from '../api/types.ts'
+import { inPortal } from './portal.ts'
 
 export type Happened = components['schemas']['HistoryEntry']
 
@@ -14,9 +15,11 @@ const did: Record<Happened['action'], string> = {
     elected: 'became the leader',
 }
 
+const didForCustomers: Partial<typeof did> = { opened: 'began to fail', closed: 'recovered' }
+
 /** Says what happened, without its subject. */
 export function happenedTo(one: Happened): string {
-    return did[one.action]
+    return (inPortal.value ? didForCustomers[one.action] : undefined) ?? did[one.action]
 }
 
 /** Says what else is known of it; the name of a new publisher is there already. */
@@ -38,7 +41,7 @@ export function endOf(publisher: Happened[], topic: Happened[]): Happened | unde
 export function markWord(one: Happened): string {
     switch (one.action) {
         case 'opened':
-            return 'circuit opened'
+            return inPortal.value ? 'began to fail' : 'circuit opened'
         case 'closed':
             return 'recovered'
         case 'elected':

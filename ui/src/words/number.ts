@@ -32,6 +32,11 @@ export function bytes(value: number): string {
     return `${String(Number(digits))} ${units[unit] ?? ''}`
 }
 
+/** Reads a whole number, whose thousands may be separated. "1,5" is none. */
+export function readCount(text: string): number | undefined {
+    return /^(\d+|[1-9]\d{0,2}([\s,_]\d{3})+)$/.test(text) ? Number(text.replace(/\D/g, '')) : undefined
+}
+
 /** Reads a size with its unit: "10 MB". */
 export function readBytes(text: string): number | undefined {
     const split = /^(\d+(?:\.\d+)?)\s*([kmgt]?)(i?)b?$/i.exec(text.trim())

@@ -1,16 +1,16 @@
 /* What a replay was asked for, as a sentence. */
 import type { Replay } from '../api/schema.ts'
 import { moment, type Zone } from './duration.ts'
+import { term } from './portal.ts'
 import { list } from './sentence.ts'
 
 const words: Record<string, string> = {
-    ambiguous: 'ambiguous',
     pending: 'waiting',
 }
 
 function end(value: string | number | null | undefined, now: Date, zone: Zone): string {
     if (value == null) return ''
-    if (typeof value === 'number' || /^\d+$/.test(value)) return `message ${value}`
+    if (typeof value === 'number' || /^\d+$/.test(value)) return term`message ${value}`
     return moment(new Date(value), now, zone)
 }
 
@@ -19,11 +19,11 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const request = replay.request
     const states = request.state ?? []
     const usual = replay.action === 'discard' ? 'undelivered' : 'delivered, failed and discarded'
-    const which = states.length === 0 ? usual : `the ${list(states.map((state) => words[state] ?? state))}`
+    const which = states.length === 0 ? usual : `the ${list(states.map((state) => words[state] ?? term(state)))}`
     const from = end(request.from, now, zone)
     const to = end(request.to, now, zone)
     const verb = replay.action === 'discard' ? 'This job discards' : 'This replay resends'
-    if (from.startsWith('message') && from === to) return `${verb} ${from}.`
+    if (from.startsWith(term('message')) && from === to) return `${verb} ${from}.`
     const conditions = [
         from === '' ? '' : `from ${from}`,
         to === '' ? '' : `up to ${to}`,
@@ -33,5 +33,5 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
         request.q == null ? '' : `containing “${request.q}”`,
         request.filter == null ? '' : 'matching a filter',
     ].filter((one) => one !== '')
-    return `${verb} ${which} messages${conditions.length === 0 ? '' : ` (${conditions.join(', ')})`}.`
+    return `${verb} ${which} ${term('messages')}${conditions.length === 0 ? '' : ` (${conditions.join(', ')})`}.`
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
-import { settled, visit } from '../world.mjs'
+import { open, press, settled, visit, world } from '../world.mjs'
 
 const axe = new URL('../../node_modules/axe-core/axe.min.js', import.meta.url)
 // Each takes half a minute, so the narrow one is left to `scripts/test --nightly`.
@@ -58,34 +58,48 @@ async function violations(page, colorScheme) {
     return found.map(({ id, help, nodes }) => `${id}: ${help}\n${nodes.join('\n')}`)
 }
 
+/** Gives what is wrong with the page as it is now. */
+async function faultsOf(page) {
+    await settled(page)
+    const found = []
+    for (const width of widths) {
+        await page.setViewportSize({ width, height: 900 })
+        for (const colorScheme of ['light', 'dark']) {
+            const here = await violations(page, colorScheme)
+            found.push(...here.map((one) => `${width} px, ${colorScheme}: ${one}`))
+        }
+    }
+    await page.setViewportSize({ width: 320, height: 700 })
+    await settled(page)
+    const [needed, given] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.clientWidth])
+    if (needed > given) found.push(`at 320 px the page is ${needed} px wide`)
+    await page.setViewportSize({ width: 1280, height: 900 })
+    return found
+}
+
+const options = { scripts: [readFileSync(axe, 'utf8')], expected: [/status of 404/] }
+
 test('access', async (t) => {
     // A page for all: each new one is a process of the browser's.
-    const page = await visit(t, 'topics', {
-        scripts: [readFileSync(axe, 'utf8')],
-        expected: [/status of 404/],
-    })
+    const page = await visit(t, 'topics', options)
     for (const [address, title] of Object.entries(pages)) {
         await t.test(`to /${address}`, async () => {
-            await page.setViewportSize({ width: 1280, height: 900 })
             await page.goto(address)
             await page.getByRole('heading', { name: title, level: 1 }).waitFor()
-            await settled(page)
-            const found = []
-            for (const width of widths) {
-                await page.setViewportSize({ width, height: 900 })
-                for (const colorScheme of ['light', 'dark']) {
-                    const here = await violations(page, colorScheme)
-                    found.push(...here.map((one) => `${width} px, ${colorScheme}: ${one}`))
-                }
-            }
-            await page.setViewportSize({ width: 320, height: 700 })
-            await settled(page)
-            const [needed, given] = await page.evaluate(() => [
-                document.documentElement.scrollWidth,
-                document.documentElement.clientWidth,
-            ])
-            if (needed > given) found.push(`at 320 px the page is ${needed} px wide`)
-            assert.deepEqual(found, [])
+            assert.deepEqual(await faultsOf(page), [])
         })
     }
+})
+
+test('access to the portal, with an open card and the result of a test', async (t) => {
+    const { cluster } = await world()
+    const { token } = (await cluster.api('POST', '/api/tokens', { name: 'payer', role: 'subscribe', topics: ['payments'] })).data
+    const page = await open(t, cluster.nodes[0].url, '', { ...options, token })
+    await page.getByRole('button', { name: 'Details' }).first().click()
+    assert.deepEqual(await faultsOf(page), [])
+    await page.goto('publishers/1')
+    await press(page, 'Test…')
+    await press(page, 'Send test')
+    await page.locator('.result').waitFor()
+    assert.deepEqual(await faultsOf(page), [])
 })

@@ -57,7 +57,7 @@ const healthy = (page) => health(page, /^Postoffice is healthy\./)
 test('the leader fails', async (t) => {
     const { cluster, page, leader } = await follower(t, () => 'topics')
     await cluster.kill(leader)
-    await health(page, new RegExp(`Node ${leader + 1}: The node is unreachable.*If one more node fails`))
+    await health(page, new RegExp(`Node ${leader + 1} is unreachable, and one more failure stops the cluster`))
     await page.getByRole('link', { name: 'orders' }).waitFor()
     cluster.run(leader)
     await healthy(page)
@@ -111,10 +111,11 @@ test('the disk is full', async (t) => {
     const room = Math.floor(Math.min(2e9, free / 4))
     const { cluster } = await startCluster(1, [`--min-free-bytes=${free - room}`], true)
     const page = await open(t, cluster.nodes[0].url, '', { expected })
-    const nearly = /^Node 1: Its disk is nearly full: there is room for about /
+    const nearly = /^The disk of node 1 is nearly full/
     await health(page, nearly)
     execFileSync('fallocate', ['-l', String(2 * room), join(folder, 'full')])
-    await health(page, /Messages are refused: .*disk.* Deliveries go on/)
+    await health(page, /^Messages are refused.* because disk space has run out/)
+    await says(page.locator('[data-kind=disk_full]'), 'Free or enlarge the disk.')
     rmSync(join(folder, 'full'))
     await health(page, nearly)
 })

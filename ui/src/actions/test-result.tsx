@@ -1,0 +1,56 @@
+/* What a target has said to a test, and what that means for real messages. */
+import type { Attempt, Publisher } from '../api/schema.ts'
+import { Mark } from '../parts/mark.tsx'
+import { SentHeaders } from '../parts/sent-headers.tsx'
+import { outcome } from '../words/answer.ts'
+import { duration } from '../words/duration.ts'
+import { term } from '../words/portal.ts'
+
+function meaning(tested: Publisher, attempt: Attempt, isRepair: boolean): string {
+    if (attempt.class !== null) {
+        if (attempt.status === null) return term('Messages would fail in the same way now.')
+        return tested.body_format === 'original' ? 'A test lacks the sender’s headers and signature, so webhooks may get a different response.' : ''
+    }
+    if (tested.test_method === 'DELETE' && (attempt.status === 404 || attempt.status === 410)) {
+        return 'For a deletion, that counts as delivered. If the document existed, check the delete path.'
+    }
+    return term(isRepair ? 'A receiver may ignore a test. Check that it has processed this one, and only then discard the dead letter.' : 'The target accepts requests.')
+}
+
+function Made({ words, text }: { words: string; text: string | null | undefined }) {
+    return text == null || text === '' ? null : (
+        <>
+            <p>{words}</p>
+            <pre class="said">{text}</pre>
+        </>
+    )
+}
+
+export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; attempt: Attempt; isRepair: boolean }) {
+    const good = attempt.class === null
+    const [what, words] = outcome(attempt.status, attempt.class)
+    const unsent = attempt.class === 'policy' ? /^never sent: (.*)/s.exec(attempt.response ?? '')?.[1] : undefined
+    const deletes = tested.test_method === 'DELETE' && unsent === undefined
+    return (
+        <div class={`result verdict ${good ? 'good' : 'bad'}`}>
+            <p>
+                <Mark shape={good ? 'disc' : 'triangle'} tone={good ? 'good' : 'bad'} />{' '}
+                {unsent === undefined ? (
+                    <>
+                        {deletes ? <b>The test was a DELETE request. </b> : null}
+                        {attempt.status === null ? 'The test ended with' : term('The target returned')} <b>{what}</b> {words} after{' '}
+                        {duration(attempt.duration_ms)}. {meaning(tested, attempt, isRepair)}
+                    </>
+                ) : (
+                    <>
+                        <b>Nothing was sent:</b> {unsent}.
+                    </>
+                )}
+            </p>
+            {unsent !== undefined || attempt.response === null || attempt.response === '' ? null : <pre class="said">{attempt.response}</pre>}
+            <Made words="The template made this URL:" text={tested.test_url} />
+            <Made words="The template made this body:" text={tested.test_body} />
+            <SentHeaders attempt={attempt} />
+        </div>
+    )
+}

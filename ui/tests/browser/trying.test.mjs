@@ -1,0 +1,151 @@
+/* Tests, deletions and replays: a page says what it will send, and sends nothing unasked. */
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { until } from '../cluster.mjs'
+import { once, open, press, says, settled, startCluster, unfold } from '../world.mjs'
+
+const digits = '12345678901234567890'
+const deletes = { delete_when: { payload: { '/op': 'd' } }, delete_path: '/{{/payload/id}}' }
+const warning = 'Sending again ignores the order.'
+
+const node = once(() => startCluster(1))
+const field = (page, name) => page.getByRole('textbox', { name, exact: true })
+
+/** Makes a topic with these messages and one publisher, and gives what its target has got. */
+async function prepare(topic, messages, options) {
+    const { cluster, receiver } = await node()
+    await cluster.api('POST', '/api/topics', { name: topic })
+    const ids = []
+    for (const members of messages) ids.push((await cluster.api('POST', '/api/messages', `{"topic":"${topic}",${members}}`)).id)
+    await until('the cluster knows deletions', async () => (await cluster.api('GET', '/api/session')).level >= 10)
+    const { id } = await cluster.api('POST', '/api/publishers', { topic, target: `${receiver.url}/${topic}`, ...options })
+    return {
+        id,
+        ids,
+        cluster,
+        receiver,
+        visit: (t, address) => open(t, cluster.nodes[0].url, address),
+        got: () => receiver.got.filter(({ path }) => path.startsWith(`/${topic}`)),
+        stored: () => cluster.api('GET', `/api/publishers/${id}`),
+    }
+}
+
+test('a test opens with the sample, and is filled on request from the newest message that the filter selects', async (t) => {
+    const messages = [`"key":"k1","attributes":{"type":"paid"},"payload":{"n":${digits},"a":[]}`, '"attributes":{"type":"private"},"payload":2']
+    const { id, visit, got } = await prepare('samples', messages, { from_now: true, filter: { attributes: { type: 'paid' } } })
+    const page = await visit(t, `publishers/${id}`)
+    const payload = field(page, 'Payload')
+    await press(page, 'Test…')
+    await settled(page)
+    assert.equal(await payload.inputValue(), '{"test":true}')
+    await press(page, 'Fill in the newest message')
+    await says(page, /This is a copy of message/)
+    assert.equal(await payload.inputValue(), `{\n  "n": ${digits},\n  "a": []\n}`)
+    assert.deepEqual([await field(page, 'Key').inputValue(), await field(page, 'Attributes').inputValue()], ['k1', 'type: paid'])
+    assert.deepEqual(got(), [])
+    await press(page, 'Send test')
+    await says(page, 'The target accepts requests.')
+    await press(page, 'Use the sample')
+    await press(page, 'Send test')
+    await until('both have arrived', () => got().length === 2)
+    assert.deepEqual(got().map(({ body }) => body), [`{"n":${digits},"a":[]}`, '{"test":true}'])
+})
+
+test('a test opens filled if a template needs values, and shows that it is loading', async (t) => {
+    const { id, visit, got } = await prepare('keyed', ['"key":"k7","payload":1'], { from_now: true, path_template: '/{{/key}}' })
+    const page = await visit(t, `publishers/${id}`)
+    let release
+    const held = new Promise((done) => (release = done))
+    await page.route('**/preview', (route) => held.then(() => route.continue()))
+    await press(page, 'Test…')
+    await says(page, 'Loading the message…')
+    release()
+    await says(page, /This is a copy of message/)
+    assert.deepEqual(got(), [])
+    await field(page, 'Key').press('Enter')
+    await says(page, '/keyed/k7')
+})
+
+test('a dead letter is edited, tested and discarded', async (t) => {
+    const { receiver } = await node()
+    receiver.answers.set('/repairs', (body) => ({ status: body.includes('XX') ? 422 : 200 }))
+    const { ids, visit, got, stored } = await prepare('repairs', ['"payload":{"country":"XX"}', '"payload":"newer"'], { max_attempts: 1 })
+    const page = await visit(t, `messages/${ids[0]}`)
+    await press(page, 'Edit and test…')
+    await says(page, `This is a copy of message ${ids[0]}.`)
+    await field(page, 'Payload').fill('{"country": "DE"}')
+    await press(page, 'Send test')
+    await says(page, /only then discard the dead letter/)
+    assert.equal(got().at(-1).body, '{"country": "DE"}')
+    await press(page, 'Close')
+    await press(page, 'Discard')
+    await until('it is discarded', async () => (await stored()).discarded === 1)
+})
+
+test('the form previews deletions, and a test warns that it really deletes', async (t) => {
+    const { id, visit, got, receiver, stored } = await prepare('docs', ['"payload":{"id":1}', '"payload":{"id":1,"op":"d"}'], { from_now: true })
+    const page = await visit(t, `publishers/${id}/edit`)
+    await unfold(page, 'Deletions')
+    await page.getByLabel('Delete when').fill(JSON.stringify(deletes.delete_when))
+    await page.getByLabel('Delete path').fill(deletes.delete_path)
+    for (const text of ['1 of them would be sent as DELETE.', `DELETE ${receiver.url}/docs/1`]) await says(page, text)
+    await press(page, 'Save')
+    await page.waitForURL(/publishers\/\d+$/)
+    assert.deepEqual((await stored()).delete_when, deletes.delete_when)
+    await page.reload()
+    await press(page, 'Test…')
+    await says(page, 'really deletes')
+    await press(page, 'Fill in the newest message')
+    await says(page, /This is a copy of message \d+, which is a deletion/)
+    assert.deepEqual(got(), [])
+    receiver.answer('/docs/1', 404)
+    await press(page, 'Send test')
+    await says(page, /The test was a DELETE request.*404.*counts as delivered/)
+})
+
+test('each way to send again warns first if it ignores an order', async (t) => {
+    const { receiver } = await node()
+    receiver.answer('/ordered', 422)
+    const { id, ids, cluster, visit, got, stored } = await prepare('ordered', ['"payload":1'], { ordering: 'key', max_attempts: 1, ...deletes })
+    await until('it is dead', async () => (await stored()).dead === 1)
+    const ways = [
+        [`publishers/${id}`, 'Send 1 dead letter again…'],
+        [`publishers/${id}/replay`, 'Count messages…'],
+        [`publishers?host=${new URL(receiver.url).host}`, 'Send dead letters again…'],
+        [`messages?publisher=${id}`, 'Send 1 again…'],
+        [`messages/${ids[0]}`, 'Send again'],
+    ]
+    const page = await visit(t, 'topics')
+    for (const [address, button] of ways) {
+        await page.goto(address)
+        if (address.startsWith('messages?')) await page.locator('tbody').getByRole('checkbox').check()
+        await press(page, button)
+        await says(page.getByRole('dialog'), new RegExp(`${warning}.* An old deletion`))
+    }
+    assert.equal(got().length, 1)
+    await press(page.getByRole('dialog'), 'Send again')
+    await until('it is sent again', () => got().length === 2)
+
+    await cluster.api('PATCH', `/api/publishers/${id}`, { ordering: 'none' })
+    await page.goto(`publishers/${id}`)
+    await press(page, 'Send 1 dead letter again…')
+    await page.getByRole('button', { name: 'Send 1 again' }).waitFor()
+    assert.equal(await page.getByText(warning).count(), 0)
+})
+
+test('a preview without a match says why, and a corrected filter is offered its replay', async (t) => {
+    const { id, visit, got, stored } = await prepare('typos', ['"payload":{"country":"DE"}'], { filter: { payload: { '/country': 'de' } } })
+    await until('it is excluded', async () => (await stored()).filtered === 1)
+    const page = await visit(t, `publishers/${id}`)
+    await says(page, 'If you expected deliveries, check the filter.')
+    await press(page, 'Edit', 'link')
+    await says(page.getByRole('region', { name: 'Preview' }), 'payload "/country" is "DE"')
+    await unfold(page, 'Which messages')
+    await page.getByLabel('Filter').fill('{"payload": {"/total": {"gte": "1"}}}')
+    await says(page, /^Filter: At payload › \/total › gte: /)
+    await page.getByLabel('Filter').fill('{"payload": {"/country": "DE"}}')
+    await press(page, 'Save')
+    await press(page, 'Send the excluded messages…')
+    await press(page, 'Send 1 again')
+    await until('it arrives', () => got().length === 1)
+})
