@@ -47,11 +47,14 @@ static void show_compression(const json_t *cluster)
     if (compression == NULL)
         return;
     value_format(&text, VALUE_SIZE, json_object_get(compression, "saved_bytes"));
+    encoder_print(&text, " saved, ");
+    /* The column STORE has the size of the file, which does not shrink. */
+    value_format(&text, VALUE_SIZE, json_object_get(cluster, "store_used_bytes"));
     if (json_is_true(json_object_get(compression, "enabled")))
-        encoder_print(&text, " saved; messages waiting: %lld",
+        encoder_print(&text, " in use; messages still to compress: %lld",
                       (long long)json_count_of(compression, "waiting_messages"));
     else
-        encoder_print(&text, " saved; off on this node");
+        encoder_print(&text, " in use; off on this node");
     printf("%-14s  %s\n", "compression", encoder_text(&text));
     encoder_close(&text);
 }
