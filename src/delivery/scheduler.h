@@ -8,6 +8,8 @@
  * share. Publishers whose target has not answered lately begin with one or two requests, get 500
  * turns a second together, and cannot take the last quarter; an eighth is always theirs.
  *
+ * A run ends after a few milliseconds. Topics take turns in it, and so do the publishers of a topic.
+ *
  * Times are wall-clock milliseconds, as in the log.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_SCHEDULER_H
