@@ -1,6 +1,7 @@
 #include "timeouts.h"
 
 #include "base/clock.h"
+#include "base/turn.h"
 
 static void on_timer(uv_timer_t *timer);
 
@@ -20,9 +21,16 @@ static void on_timer(uv_timer_t *timer)
 {
     struct timeouts *timeouts = (struct timeouts *)timer;
     struct timer *due;
+    uint64_t until_us = clock_us() + TURN_SHARE_US;
     timeouts->at_ms = 0;
-    while ((due = timer_heap_take(&timeouts->heap, clock_ms())) != NULL)
+    while ((due = timer_heap_take(&timeouts->heap, clock_ms())) != NULL) {
         timeouts->expired(due);
+        if (clock_us() >= until_us) { /* A thousand requests that began together expire together. */
+            timeouts->at_ms = 1;
+            uv_timer_start(timer, on_timer, 1, 0); /* 0 would be this turn. */
+            return;
+        }
+    }
     set_timer(timeouts);
 }
 
