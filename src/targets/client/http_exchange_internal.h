@@ -24,8 +24,8 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
 
 /* ---- http_exchange_handshake.c: the share of handshakes ---- */
 
-/* Returns whether a new connection may be made now. Only libcurl knows whether it needs one, so this
- * is asked when it wants a socket. A refusal ends the transfer, and the request is postponed. */
+/* Returns whether a new connection may be made now. Otherwise the request is postponed. libcurl
+ * may find a kept connection, so for its requests this is asked only when it wants a socket. */
 bool http_exchange_begin_handshake(struct http_exchange *exchange);
 void http_exchange_end_handshake(struct http_exchange *exchange);
 /* Takes a request from its client until its handshake may run. */
