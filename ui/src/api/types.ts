@@ -2843,7 +2843,7 @@ export interface components {
              * @description `send` redelivers finished messages. `discard` gives up undelivered messages. Default: send.
              * @enum {string|null}
              */
-            action?: "send" | "discard" | "" | null;
+            action?: "send" | "discard" | null;
             /** @description The first message, inclusive: its id, or a time. The time is when a message was published (or, if scheduled, became due), not when it failed. */
             from?: unknown;
             /** @description The last message, inclusive, given like `from`. */
