@@ -88,11 +88,14 @@ struct writer_statistics {
     uint64_t left_bytes;          /* What the store can take before a commit fails. */
     uint64_t unmeasured_bytes;    /* Of the applied entries that these figures do not cover. */
     uint64_t backlog;             /* Undelivered messages of all publishers. */
+    uint32_t copies;              /* Backups and snapshots that are being read. */
     struct state_hash state_hash; /* At the last round. */
     struct state_marks marks;     /* At the last round. */
 };
 /* Any thread. */
 struct writer_statistics writer_statistics(struct writer *writer);
+/* Counts a backup or snapshot that begins (1) or ends (-1). Thread: any. */
+void writer_count_copy(struct writer *writer, int change);
 /* Returns the traffic of each publisher and topic between the two previous calls, or NULL. The
  * caller frees it. Thread: any. */
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
