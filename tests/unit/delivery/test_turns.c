@@ -12,7 +12,7 @@ enum {
     CROWD_MIN = 40,
     CROWDS_MAX = 3,
     LOOK_US = 450, /* The scheduler's turn ends after four steps. */
-    TURNS_MAX = 4, /* From publishing to sending. */
+    TURNS_MAX = 8, /* From publishing to sending. */
     MESSAGES = 5,
 };
 
