@@ -65,6 +65,32 @@ static void test_a_publisher_does_not_wait_behind_the_crowds_of_other_topics(voi
     assert_true(turns_beside_crowds(1, true) > 2 * TURNS_MAX);
 }
 
+/* The opposite: with turns of topics alone, its last publisher would wait for as many rounds as the
+ * topic has publishers. */
+static void test_a_topic_of_many_publishers_does_not_wait_behind_many_busy_topics(void **state)
+{
+    enum { SMALL = 30, LARGE = 30 };
+    struct world world;
+    uint32_t turns = 0;
+    (void)state;
+    world_open_with(&world, 1, 8 * WORLD_PUBLISHERS);
+    world.steady = true;
+    for (uint32_t i = 0; i < SMALL; i++)
+        world_publisher(&world, world_topic(&world), 1, 100);
+    uint32_t topic = world_topic(&world);
+    for (uint32_t i = 0; i < LARGE; i++)
+        world_publisher(&world, topic, 1, 100);
+    world_settle(&world);
+    world.look_us = LOOK_US;
+    for (uint32_t i = 1; i <= SMALL; i++)
+        world_publish(&world, i, 100);
+    world_publish(&world, topic, 1);
+    for (; world_sends(&world, SMALL + LARGE) == 0 && turns < 1000; turns++)
+        turn(&world);
+    assert_in_range(turns, 1, 2 * (SMALL + LARGE));
+    world_close(&world);
+}
+
 /* Whole topics lose their publishers while those wait for a step. */
 static void test_deletions_cost_no_other_publisher_its_turn(void **state)
 {
@@ -101,6 +127,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_publisher_does_not_wait_behind_the_crowds_of_other_topics),
+        cmocka_unit_test(test_a_topic_of_many_publishers_does_not_wait_behind_many_busy_topics),
         cmocka_unit_test(test_deletions_cost_no_other_publisher_its_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
