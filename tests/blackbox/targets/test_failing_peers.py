@@ -268,6 +268,17 @@ def test_a_wrong_password_moves_nobody_to_another_address(asking, new_service):
     assert standby.requests == []
 
 
+def test_a_blip_does_not_leave_a_name_at_an_address_that_refuses_all(asking, new_service):
+    port, failures = free_port(), iter([500] * 8)
+    new_service(lambda *_: next(failures, 200), host=HOSTS[0], port=port)
+    standby = new_service(lambda *_: 404, host=HOSTS[1], port=port)
+    asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, seconds_retry=1,
+                     retry_max_seconds=1)
+    asking.publish_many(range(20))
+    asking.wait_backlog(1)
+    assert standby.requests != [] and asking.publisher_state(1)["delivered"] == 20
+
+
 def test_an_address_whose_handshake_fails_loses_its_turn(asking, names, new_service, authority):
     names.addresses["shop.test"] = HOSTS[:2]
     port = free_port()
