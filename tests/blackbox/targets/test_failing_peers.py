@@ -269,14 +269,14 @@ def test_a_wrong_password_moves_nobody_to_another_address(asking, new_service):
 
 
 def test_a_blip_does_not_leave_a_name_at_an_address_that_refuses_all(asking, new_service):
-    port, failures = free_port(), iter([500] * 8)
-    new_service(lambda *_: next(failures, 200), host=HOSTS[0], port=port)
+    port = free_port()
     standby = new_service(lambda *_: 404, host=HOSTS[1], port=port)
+    new_service(lambda *_: 200 if standby.requests else 500, host=HOSTS[0], port=port)
     asking.publisher(f"http://shop.test:{port}/", max_in_flight=1, seconds_retry=1,
                      retry_max_seconds=1)
     asking.publish_many(range(20))
     asking.wait_backlog(1)
-    assert standby.requests != [] and asking.publisher_state(1)["delivered"] == 20
+    assert asking.publisher_state(1)["delivered"] == 20
 
 
 def test_an_address_whose_handshake_fails_loses_its_turn(asking, names, new_service, authority):
