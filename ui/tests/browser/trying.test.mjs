@@ -66,6 +66,51 @@ test('a test opens filled if a template needs values, and shows that it is loadi
     await says(page, '/keyed/k7')
 })
 
+test('a test is filled from the newest message even if a template fails for it, and never unasked from a deletion', async (t) => {
+    const messages = ['"payload":{"id":7,"op":"d"}', '"payload":{"id":7,"op":"c"}']
+    const { id, ids, cluster, visit, got } = await prepare('newest', messages, { from_now: true, path_template: '/{{/payload/ID}}', ...deletes })
+    const page = await visit(t, `publishers/${id}`)
+    await press(page, 'Test…')
+    await says(page, `This is a copy of message ${ids[1]}.`)
+    await press(page, 'Close')
+    await cluster.api('POST', `/api/publishers/${id}/pause`, {})
+    // The delete path fails for the second.
+    for (const payload of [{ id: 7, op: 'd' }, { op: 'd' }]) {
+        const deletion = await cluster.api('POST', '/api/messages', { topic: 'newest', payload })
+        await press(page, 'Test…')
+        await says(page, 'The newest message is a deletion, so it was not filled in.')
+        assert.equal(await field(page, 'Payload').inputValue(), '{"test":true}')
+        await press(page, 'Fill in the newest message')
+        await says(page, `This is a copy of message ${deletion.id}, which is a deletion.`)
+        await press(page, 'Close')
+    }
+    assert.deepEqual(got(), [])
+})
+
+test('a test is not filled unasked from a message that was discarded for its publisher', async (t) => {
+    const { id, ids, cluster, visit } = await prepare('unwanted', ['"key":"k","payload":1'], { active: false, path_template: '/{{/key}}' })
+    await cluster.api('POST', `/api/messages/${ids[0]}/discard`, { publisher: id })
+    const page = await visit(t, `publishers/${id}`)
+    await press(page, 'Test…')
+    await says(page, 'The newest message was discarded for this publisher, so it was not filled in.')
+    assert.equal(await field(page, 'Payload').inputValue(), '{"test":true}')
+    await press(page, 'Fill in the newest message')
+    await says(page, `This is a copy of message ${ids[0]}, which was discarded for this publisher.`)
+})
+
+test('a test with a copy of a message warns that it ignores an order, and names a dead deletion', async (t) => {
+    const { receiver } = await node()
+    receiver.answer('/late/7', 422)
+    const { ids, visit, stored } = await prepare('late', ['"payload":{"id":7,"op":"d"}'], { ordering: 'key', max_attempts: 1, ...deletes })
+    await until('it is dead', async () => (await stored()).dead === 1)
+    const page = await visit(t, `messages/${ids[0]}`)
+    await press(page, 'Edit and test…')
+    await says(page.getByRole('dialog'), warning)
+    await says(page, `This is a copy of message ${ids[0]}, which is a deletion.`)
+    await press(page, 'Use the sample')
+    await page.getByText(warning).waitFor({ state: 'detached' })
+})
+
 test('a dead letter is edited, tested and discarded', async (t) => {
     const { receiver } = await node()
     receiver.answers.set('/repairs', (body) => ({ status: body.includes('XX') ? 422 : 200 }))
