@@ -59,6 +59,7 @@ export function SignIn() {
     // Nobody knows yet who has come. A vendor that has named its portal expects customers.
     const isPortal = hasLink || portalName() !== usualPortalName
     const name = isPortal ? portalName() : 'Postoffice'
+    const cluster = session.value?.cluster_name ?? ''
     useEffect(() => {
         document.title = name
     }, [name])
@@ -80,21 +81,17 @@ export function SignIn() {
         <div class="door">
             <main>
                 <h1 tabIndex={-1}>
-                    <bdi>{name}</bdi> <span class="soft">{isPortal ? '' : session.value?.cluster_name}</span>
+                    <bdi>{name}</bdi> <span class="soft">{isPortal ? '' : cluster}</span>
                 </h1>
                 <TokenForm />
                 <details>
                     <summary>Where do I get a token?</summary>
-                    {isPortal ? (
-                        <p>Ask the provider of this service.</p>
-                    ) : (
-                        <>
-                            <p>
-                                Ask the operator of this cluster. An admin can create a token on the page <b>Tokens</b>, or with this command:
-                            </p>
-                            <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
-                        </>
-                    )}
+                    {isPortal ? <p>Ask the provider of this service.</p> : null}
+                    <p>
+                        {isPortal ? `For operators${cluster === '' ? '' : ` of the cluster ${cluster}`}: an` : 'Ask the operator of this cluster. An'} admin can create
+                        a token on the page <b>Tokens</b>, or with this command:
+                    </p>
+                    <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
                 </details>
             </main>
         </div>
