@@ -5,6 +5,10 @@
  * reads neighbouring records of a database from the disk, the next leaves and values in that
  * direction are requested. A scan that skips many messages follows the file instead. All this is
  * only advice, and changes no result.
+ *
+ * Messages that lie more than 128 KiB apart cost a read each. A backup takes one read for each 20
+ * to 50 KiB while the store is new, whatever the device's read-ahead. As retention replaces the
+ * messages, their pages scatter, and a read can yield as little as 6 KiB.
  * Thread: any; each has its own state. */
 #ifndef POSTOFFICE_STORAGE_READ_AHEAD_H
 #define POSTOFFICE_STORAGE_READ_AHEAD_H
