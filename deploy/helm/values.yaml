@@ -1,8 +1,13 @@
 # With these values and the release name `postoffice` the chart makes the same objects as
 # deploy/kubernetes/base, whose comments give the reasons. docs/kubernetes.md is the manual.
 
-# The NAME of objects and volumes, which cannot be changed later. Empty: the release's name, or
-# what the manual says under "Helm".
+# The NAME of objects and volumes, which cannot be changed later. Empty: the release's name, also
+# when the chart is a dependency. There are two exceptions:
+# - A release's name that contains the name of a parent chart would collide with the parent's own
+#   objects. It becomes RELEASE-postoffice, for example shop-postoffice for the release `shop` of
+#   the chart `shop`. This does not apply if the parent's name contains `postoffice`.
+# - A name that is not valid for a Service or a label becomes the nearest valid name, for example
+#   postoffice-2026 for `2026`.
 fullnameOverride: ""
 
 image:
