@@ -24,4 +24,4 @@ tests:
               job: a
             exp_annotations:
               summary: "no node of a has sent a backup for two days"
-              description: "Look at the job that runs `postoffice backup`. Silence this alert if you back up in another way."
+              description: "Fix the job that runs `postoffice backup`, or silence this alert if you back up in another way."

@@ -198,7 +198,7 @@ def expressions(found):
             yield from expressions(inner)
 
 
-def test_the_copies_of_the_rules_are_up_to_date():
+def test_the_copies_of_the_rules_and_the_manuals_tables_are_up_to_date():
     subprocess.run([ROOT / "scripts/alert-rules", "--check"], check=True)
 
 
