@@ -1,5 +1,8 @@
 """The API over HTTP/2: the same answers and refusals as over HTTP/1.1, and what the patches
-of h2o add."""
+of h2o add.
+
+Finds missing limits on rapid resets, and on streams that are too large, slow or unread.
+"""
 
 import base64
 import contextlib

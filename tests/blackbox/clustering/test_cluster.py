@@ -2,6 +2,9 @@
 
 Every test publishes through all nodes while something happens to one or all
 of them, and lets history.py judge what came of it.
+
+Finds unflagged or too many duplicates when leaders are killed, a deposed leader that wakes up and
+sends, a transfer of leadership that leaves deliveries in flight, and a minority that acknowledges.
 """
 
 import itertools

@@ -1,4 +1,7 @@
-"""A client that gives up while there is no leader will send its message again."""
+"""A client that gives up while there is no leader will send its message again.
+
+Finds a request that is stored after its client has left.
+"""
 
 import contextlib
 import json

@@ -1,4 +1,8 @@
-"""Bad lines between members, and between the command line and its node."""
+"""Bad lines between members, and between the command line and its node.
+
+Finds an entry that crosses a slow network twice, and a transfer between members that times out
+only because it is large.
+"""
 
 import json
 import subprocess

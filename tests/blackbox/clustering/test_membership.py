@@ -1,4 +1,7 @@
-"""Who may be a member of a cluster that runs."""
+"""Who may be a member of a cluster that runs.
+
+Finds two processes with one identity, and a member that is locked out by its own old connections.
+"""
 
 import shutil
 import threading

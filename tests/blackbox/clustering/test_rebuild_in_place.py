@@ -1,4 +1,7 @@
-"""A member is behind, and its disk has no space for a second copy of the state."""
+"""A member is behind, and its disk has no space for a second copy of the state.
+
+Finds a member that deletes its data for a copy too early, or in vain.
+"""
 
 import os
 

@@ -5,6 +5,8 @@ nodes restart. A seed decides the weather, the messages and the operator's steps
         |                                    |-- another one
     this process: the client,                `-- a far one, with delay, jitter and a link's centre
     and a target on a good line
+
+Finds a request that arrives after it has timed out, and a node that crashes on a bad network.
 """
 
 import contextlib

@@ -1,4 +1,7 @@
-"""kill -9 at any moment, and its opposite: an orderly end."""
+"""kill -9 at any moment, and its opposite: an orderly end.
+
+Finds an acknowledged message that is lost.
+"""
 
 import os
 import signal

@@ -1,4 +1,7 @@
-"""Damage that nobody reads is found while the node runs."""
+"""Damage that nobody reads is found while the node runs.
+
+Finds a member that has diverged, too.
+"""
 
 import shutil
 import socket

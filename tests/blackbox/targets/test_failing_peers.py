@@ -1,4 +1,7 @@
-"""A pod or an address fails while healthy ones wait."""
+"""A pod or an address fails while healthy ones wait.
+
+Finds a failing pod or address that keeps a publisher's messages.
+"""
 
 import contextlib
 import socket

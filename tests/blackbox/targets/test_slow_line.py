@@ -1,5 +1,8 @@
 """Receivers behind a slow line with an MTU of 1500, where a message takes a while
-to arrive and does not fit into the buffers on its way, as it does on loopback."""
+to arrive and does not fit into the buffers on its way, as it does on loopback.
+
+Finds a partly sent message that counts as delivered.
+"""
 
 import pytest
 from network import HERE, Network, Refused

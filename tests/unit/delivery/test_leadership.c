@@ -1,4 +1,5 @@
-/* Takeover and transfer of leadership, event by event, with a port that records its calls. */
+/* Takeover and transfer of leadership, event by event, with a port that records its calls.
+ * Finds a response to a request of an earlier term that is credited to another message. */
 #include "base/memory.h"
 #include "src/delivery/leadership_transfer.h"
 

@@ -1,4 +1,5 @@
-/* One pipeline whose events come in an order that is rare in practice. */
+/* One pipeline whose events come in an order that is rare in practice.
+ * Finds a request that ignores a pause or change made while it waited for its connection. */
 #include "pipeline_fixture.h"
 
 #include "base/bounds.h"

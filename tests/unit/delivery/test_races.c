@@ -1,5 +1,7 @@
 /* Changes by a user while something else is in flight: a read with the old filter, a grant, an
- * attempt, a command about the old target. And outages without a message for a probe. */
+ * attempt, a command about the old target. And outages without a message for a probe.
+ * Finds a message that is sent although the filter excludes it, and a missing one that it
+ * selects. */
 #include "world.h"
 
 #include <setjmp.h>

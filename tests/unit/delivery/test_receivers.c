@@ -1,5 +1,7 @@
 /* Publishers with the default options, the real scheduler and store, and receivers that are gone,
- * want fewer requests, or reject some messages. */
+ * want fewer requests, or reject some messages.
+ * Finds deliveries that wait for the next probe although the network is back, and 429s that count
+ * toward max_attempts. */
 #include "world.h"
 
 #include "storage/model/options.h"

@@ -1,4 +1,6 @@
-/* Deliveries with crashes, failures and any order of events. */
+/* Deliveries with crashes, failures and any order of events.
+ * Finds a request without a grant, beyond the concurrency limit, or sent twice without the
+ * duplicate flag; and a transfer of leadership that leaves deliveries in flight. */
 #include "world.h"
 
 #include "base/memory.h"

@@ -1,4 +1,5 @@
-/* Which topic retention scans when: a real store, and a simulated clock. */
+/* Which topic retention scans when: a real store, and a simulated clock.
+ * Finds a topic that waits for another topic's retention. */
 #include "tests/unit/storage/fixture.h"
 
 #include "src/leader/retention.h"

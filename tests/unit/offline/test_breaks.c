@@ -1,5 +1,7 @@
 /* `recover`, `restore` and `compact` are killed before each of their calls that change something,
- * and run again. In between no node may start with half of what they make. */
+ * and run again. In between no node may start with half of what they make.
+ * Finds an interrupted command that destroys the last copy of the data, and a `compact` that loses
+ * a vote or an entry, or leaves removed data. */
 #include "base/clock.h"
 #include "raft/cluster/cluster_dir.h"
 #include "raft/log/log.h"

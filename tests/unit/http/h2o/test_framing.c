@@ -1,4 +1,6 @@
-/* Where a request ends, and what becomes of its bytes. */
+/* Where a request ends, and what becomes of its bytes.
+ * Finds request smuggling: ambiguous framing, or a request that parses differently when it arrives
+ * in pieces. */
 #include "tests/unit/http/each_house.h"
 
 #include "base/logger.h"

@@ -1,5 +1,7 @@
 /* Members that come and go, event by event: what the leader, node 1 and alone at first, submits
- * when it is asked. Its disk is done at once. */
+ * when it is asked. Its disk is done at once.
+ * Finds a learner that votes before it has everything, two voters that change at once, and a change
+ * before the leader has committed anything. */
 #include "raft/core/replica.h"
 
 #include <setjmp.h>

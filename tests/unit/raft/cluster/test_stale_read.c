@@ -1,4 +1,5 @@
-/* What a leader has read back for a member, while its log becomes another one. */
+/* What a leader has read back for a member, while its log becomes another one.
+ * Finds a leader that sends old entries after the log has replaced them. */
 #include "tests/unit/raft/trio.h"
 
 #include "base/clock.h"

@@ -1,4 +1,5 @@
-/* A leader that stood still is asked by a member which has joined meanwhile. */
+/* A leader that stood still is asked by a member which has joined meanwhile.
+ * Finds a leader that tells this member that it was removed. */
 #include "tests/unit/raft/trio.h"
 
 #include "base/clock.h"

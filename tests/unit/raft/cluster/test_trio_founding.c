@@ -1,4 +1,5 @@
-/* Three members on real sockets and threads: they found a cluster together. */
+/* Three members on real sockets and threads: they found a cluster together.
+ * Finds a cluster that is bootstrapped twice, and a member that votes after losing its volume. */
 #include "tests/unit/raft/trio.h"
 
 #include <setjmp.h>

@@ -1,4 +1,5 @@
-/* Three members on real sockets and threads: they elect, lose and change their leader. */
+/* Three members on real sockets and threads: they elect, lose and change their leader.
+ * Finds a minority that commits or keeps its lease. */
 #include "tests/unit/raft/trio.h"
 
 #include "base/clock.h"

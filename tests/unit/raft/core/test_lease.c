@@ -1,6 +1,7 @@
 /* What a leader knows of the others, event by event: the lease, and what the log is kept for. What
  * no random run meets in time. Member 9 of
- * three (9, 10, 11), whose disk is done at once. */
+ * three (9, 10, 11), whose disk is done at once.
+ * Finds a log that deletes entries which a slower disk still lacks. */
 #include "raft/core/lease.h"
 #include "raft/core/replica.h"
 

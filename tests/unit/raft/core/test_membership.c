@@ -1,4 +1,5 @@
-/* Which change of the members comes next. */
+/* Which change of the members comes next.
+ * Finds a mistyped node id that evicts a member. */
 #include "raft/core/membership.h"
 
 #include "base/bounds.h"

@@ -1,5 +1,6 @@
 /* The log on real files: reopening, cutting, damage, kill -9. Once where the page cache can be
- * passed by, once on a tmpfs. */
+ * passed by, once on a tmpfs.
+ * Finds a start that loads an unbounded amount of log. */
 #include "tests/unit/raft/logbook.h"
 #include "tests/unit/raft/shell.h"
 

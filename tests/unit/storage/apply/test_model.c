@@ -2,7 +2,10 @@
  *
  * After each entry everything that the queries tell must equal what the arrays say. A second store
  * takes the same entries, also while it commits, and crashes in between: its state hash must be the
- * same. That the comparison notices something: test_twists.c. */
+ * same. That the comparison notices something: test_twists.c.
+ *
+ * Finds a wrong counter or state, a redelivery without the duplicate flag, and changes that are
+ * lost because they were applied during an LMDB commit. */
 #include "tests/unit/storage/trial.h"
 
 #include <stdlib.h>

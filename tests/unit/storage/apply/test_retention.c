@@ -1,5 +1,6 @@
 /* Messages that come later, and messages that go: schedules, retention, topics that are deleted.
- * Short stories. */
+ * Short stories.
+ * Finds retention that deletes a message still needed, or never deletes anything. */
 #include "tests/unit/storage/story.h"
 
 #include "base/bounds.h"

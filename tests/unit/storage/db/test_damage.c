@@ -1,4 +1,6 @@
-/* Bits that flip and files that are cut: found, and named. */
+/* Bits that flip and files that are cut: found, and named.
+ * Finds corruption that is used as if it were intact or that stops apply, and a record with a valid
+ * checksum that cannot be decoded. */
 #include "tests/unit/storage/story.h"
 
 #include "storage/apply/machine.h"

@@ -1,4 +1,5 @@
-/* Random histories, in whose stores a record of each database in turn is damaged and repaired. */
+/* Random histories, in whose stores a record of each database in turn is damaged and repaired.
+ * Finds a repair that loses a delivery, changes an intact store or disables authentication. */
 #include "tests/unit/storage/trial.h"
 
 #include "storage/query/view.h"
