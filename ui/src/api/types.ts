@@ -178,7 +178,7 @@ export interface paths {
         put?: never;
         /**
          * Retry a message
-         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay.
+         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay. A message that still waits for its first attempt is refused. While the publisher is paused, a retried message waits like any other. While its circuit breaker is open, the message counts as untried, and is one of the next probes. A retried message ignores ordering and `expire_after_seconds`, unless it still blocks an order. It then keeps both its place and its time limit. If that limit has passed, for example during a pause, the message becomes a dead letter, and a second retry sends it.
          */
         post: operations["retryMessage"];
         delete?: never;
@@ -204,7 +204,7 @@ export interface paths {
         put?: never;
         /**
          * Discard a message
-         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation.
+         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation. A discard skips deliveries that are in flight or delivered, and still succeeds if it discards another one, so check `deliveries` in the response.
          */
         post: operations["discardMessage"];
         delete?: never;
@@ -753,7 +753,7 @@ export interface paths {
         put?: never;
         /**
          * Start a replay
-         * @description Redelivers or discards the publisher's messages that match all given fields. A field that is absent or null matches every message. An empty field returns 400, because it is usually a script's unset variable.
+         * @description Redelivers or discards the publisher's messages that match all given fields. A field that is absent or null matches every message. An empty field returns 400, because it is usually a script's unset variable. A message must exist when the replay starts. The replay begins by queuing all its messages as `retrying`, unless space is short, and `matched` is null until it has done so. The replays and discards of one publisher select their messages in the order in which they were started, except for a replay that waits for space.
          */
         post: operations["startReplay"];
         delete?: never;
@@ -798,7 +798,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were discarded before the publisher reached them, and that the replay has put back into the backlog, are still sent.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were discarded before the publisher reached them, and that the replay has put back into the backlog, are still sent. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
          */
         delete: operations["cancelReplay"];
         options?: never;
