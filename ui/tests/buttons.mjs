@@ -49,7 +49,8 @@ function sources(folder) {
 export function buttons() {
     const all = sources('src').flatMap((path) => {
         const text = readFileSync(ui + path, 'utf8')
-        const found = text.matchAll(/<(button|ActionButton|ActionDialog|Copy)\b|<a\s[^>]*class="button/g)
+        // In useState<Copy>, the name is a type.
+        const found = text.matchAll(/(?<!\buse\w+)<(button|ActionButton|ActionDialog|Copy)\b|<a\s[^>]*class="button/g)
         return [...found].map(({ index }) => `${path}:${text.slice(0, index).split('\n').length}`)
     })
     return { all, unpressed: all.filter((one) => !pressed.has(one)) }
