@@ -11,8 +11,7 @@ from link_line import Line, link
 from node import wait_until
 from puller import TARGET
 from receiver import Reply, fail
-from steps.delivery import used_bytes
-from test_throttling import DEFAULTS
+from steps.delivery import DEFAULTS, used_bytes
 
 
 def wait_open(node, publisher=1):

@@ -4,7 +4,7 @@ import pytest
 
 from busy import busy_processors
 from node import wait_until
-from receiver import fail
+from receiver import fail, ok
 from steps.api import assert_problem
 from steps.publishers import create, patch
 
@@ -72,11 +72,14 @@ def test_a_failure_right_after_resuming_waits_for_its_retry(new_node, new_receiv
     assert len(receiver.arrived()) == 30
 
 
-def test_a_host_that_410_has_paused_names_that_status(node, receiver):
-    receiver.behaviour = fail(410)
+@pytest.mark.sanitize
+@pytest.mark.parametrize("refusal", [fail(500), fail(429, headers={"retry-after": "3600"})])
+def test_resume_ends_every_wait(node, new_receiver, refusal):
+    receiver = new_receiver(refusal)
     node.topic()
-    node.publisher(receiver.url)
-    node.publish(1)
-    wait_until(lambda: not node.publisher_state(1)["active"], "it is paused")
-    [host] = wait_until(lambda: node.get("/api/troubles").json()["hosts"], "it is listed")
-    assert host["cause"] == "paused" and "410" in host["detail"]
+    publisher = node.publisher(receiver.url, seconds_retry=3600, retry_max_seconds=3600)["id"]
+    node.publish_many(range(2))
+    wait_until(lambda: node.publisher_state(publisher)["retrying"] == 2, "both wait")
+    receiver.behaviour = ok
+    assert node.post(f"/api/publishers/{publisher}/resume").status == 200
+    node.wait_backlog(publisher)

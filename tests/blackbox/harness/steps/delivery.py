@@ -1,10 +1,14 @@
-"""Filtered deliveries and signatures."""
+"""Filtered deliveries, circuit breakers and signatures."""
 
 import base64
 import hashlib
 import hmac
+import json
+
 from node import wait_until
 from puller import metric
+
+DEFAULTS = {"seconds_retry": 30, "retry_max_seconds": 3600}
 
 
 def tenants(*names):
@@ -41,3 +45,7 @@ def verify(request, secret):
     )
     digest = base64.b64encode(hmac.digest(key, signed, hashlib.sha256)).decode()
     return f"v1,{digest}" in request.headers["webhook-signature"].split(" ")
+
+
+def circuits(node):
+    return [row for row in node.get("/api/history").json()["data"] if "circuit" in json.dumps(row)]
