@@ -251,3 +251,7 @@ def test_metrics_are_described(shared):
     for one in families:
         assert f"# HELP {one} " in text
         assert f"# TYPE {one} " in text
+
+
+def test_an_unknown_path_has_the_detail_that_other_versions_compare(shared):
+    assert shared.get("/api/nothing").json()["detail"] == "There is no such path."

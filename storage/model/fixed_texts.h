@@ -1,0 +1,13 @@
+/* fixed_texts.h - texts of errors that programs compare.
+ *
+ * Do not reword them: other versions, stored attempts and the web admin have them too. */
+#ifndef POSTOFFICE_STORAGE_MODEL_FIXED_TEXTS_H
+#define POSTOFFICE_STORAGE_MODEL_FIXED_TEXTS_H
+
+/* The start of an attempt's error if the message does not fit its template or Pub/Sub. */
+#define TEXT_NEVER_SENT "never sent: "
+
+/* The detail of a 404 for a route that the node lacks, as opposed to an object that it lacks. */
+#define TEXT_NO_SUCH_PATH "There is no such path."
+
+#endif
