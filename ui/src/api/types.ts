@@ -2866,7 +2866,7 @@ export interface components {
             dry_run?: boolean | null;
         };
         TokenCreate: {
-            /** @description A unique name. The audit log, idempotency keys, links and pull targets refer to it. */
+            /** @description A unique name of 1 to 64 letters, digits, `.`, `_` or `-`. The audit log, idempotency keys, links and pull targets refer to it. */
             name: string;
             /**
              * @description What the token may do.
