@@ -323,8 +323,9 @@ static void test_a_topic_goes_with_all_it_has(void **state)
     /* The name is free at once. */
     command_topic_create_encode(&story.entry, 2000, &again);
     assert_int_equal(story_tell(&story).id, 2);
-    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story), &ids, &count, &error),
-              &error);
+    expect_ok(
+        query_topic_purges(story_look(&story), 0, 9, story_arena(&story), &ids, &count, &error),
+        &error);
     assert_int_equal(count, 1);
     assert_int_equal(ids[0], 1);
     do {
@@ -336,8 +337,9 @@ static void test_a_topic_goes_with_all_it_has(void **state)
         command_purge_encode(&story.entry, 2000, 1, 2);
         result = story_tell(&story);
     } while (result.code == 0 && result.count == 2);
-    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story), &ids, &count, &error),
-              &error);
+    expect_ok(
+        query_topic_purges(story_look(&story), 0, 9, story_arena(&story), &ids, &count, &error),
+        &error);
     assert_int_equal(count, 0);
     /* meta's two, global, the new topic and its name; and what has happened to both topics and the
      * publisher. */
