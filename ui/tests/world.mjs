@@ -176,3 +176,11 @@ export async function copied(within, name) {
     await button.waitForSelector('text=copied')
     return button.evaluate(() => window.navigator.clipboard.readText())
 }
+
+/** Whether the middle of an element is within the window, and is not covered. */
+export function isInSight(locator) {
+    return locator.evaluate((element) => {
+        const { x, y, width, height } = element.getBoundingClientRect()
+        return element.contains(document.elementFromPoint(x + width / 2, y + height / 2))
+    })
+}

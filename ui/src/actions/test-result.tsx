@@ -26,13 +26,18 @@ function Made({ words, text }: { words: string; text: string | null | undefined 
     )
 }
 
+/** The fields above the result can fill the dialog. */
+function reveal(result: HTMLElement | null): void {
+    result?.scrollIntoView({ block: 'nearest' })
+}
+
 export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; attempt: Attempt; isRepair: boolean }) {
     const good = attempt.class === null
     const [what, words] = outcome(attempt.status, attempt.class)
     const unsent = attempt.class === 'policy' ? /^never sent: (.*)/s.exec(attempt.response ?? '')?.[1] : undefined
     const deletes = tested.test_method === 'DELETE' && unsent === undefined
     return (
-        <div class={`result verdict ${good ? 'good' : 'bad'}`}>
+        <div ref={reveal} class={`result verdict ${good ? 'good' : 'bad'}`}>
             <p>
                 <Mark shape={good ? 'disc' : 'triangle'} tone={good ? 'good' : 'bad'} />{' '}
                 {unsent === undefined ? (

@@ -54,6 +54,17 @@ export function Trouble(props: { problem: Problem | undefined }) {
     )
 }
 
+/** Drops the second click of a double click on any button that can be busy. The first action may be done
+ * by then, so the second click would repeat it, or hit a button that has moved under the pointer. */
+export function ignoreDoubleClicks(): void {
+    const drop = (event: MouseEvent): void => {
+        if (event.detail < 2 || !(event.target instanceof Element) || event.target.closest('button[aria-busy]') === null) return
+        event.preventDefault()
+        event.stopPropagation()
+    }
+    document.addEventListener('click', drop, { capture: true })
+}
+
 interface ButtonProps {
     children: preact.ComponentChildren
     action: () => Promise<unknown>

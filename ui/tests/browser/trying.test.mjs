@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { until } from '../cluster.mjs'
-import { once, open, press, says, settled, startCluster, unfold } from '../world.mjs'
+import { isInSight, once, open, press, says, settled, startCluster, unfold } from '../world.mjs'
 
 const digits = '12345678901234567890'
 const deletes = { delete_when: { payload: { '/op': 'd' } }, delete_path: '/{{/payload/id}}' }
@@ -193,4 +193,43 @@ test('a preview without a match says why, and a corrected filter is offered its 
     await press(page, 'Send the excluded messages…')
     await press(page, 'Send 1 again')
     await until('it arrives', () => got().length === 1)
+})
+
+test('in a low window, the result of a test comes into sight', async (t) => {
+    const { id, visit } = await prepare('low', [])
+    const page = await visit(t, `publishers/${id}`)
+    await page.setViewportSize({ width: 390, height: 400 })
+    await press(page, 'Test…')
+    await field(page, 'Key').press('Enter')
+    assert.ok(await isInSight(page.getByText('Request headers')))
+})
+
+test('a discarded delivery keeps its place on the page of its message', async (t) => {
+    const { ids, cluster, receiver, visit } = await prepare('places', ['"payload":1'], { active: false })
+    await cluster.api('POST', '/api/publishers', { topic: 'places', target: `${receiver.url}/second`, active: false })
+    const page = await visit(t, `messages/${ids[0]}`)
+    const first = page.getByRole('article').first()
+    await press(first, 'Discard')
+    await page.getByRole('article', { name: /discarded/i }).waitFor()
+    assert.match(await first.getAttribute('aria-label'), /places: discarded/i)
+})
+
+test('the second click of a double click does not resume the publisher whose card has moved up', async (t) => {
+    const { cluster, receiver } = await startCluster(1)
+    await cluster.api('POST', '/api/topics', { name: 'twice' })
+    for (const reason of ['one', 'two']) {
+        const { id } = await cluster.api('POST', '/api/publishers', { topic: 'twice', target: `${receiver.url}/${reason}` })
+        await cluster.api('POST', `/api/publishers/${id}/pause`, { reason })
+    }
+    await cluster.api('POST', '/api/messages', { topic: 'twice', payload: 1 })
+    const page = await open(t, cluster.nodes[0].url, '')
+    const buttons = page.getByRole('button', { name: 'Resume', exact: true })
+    await buttons.nth(1).waitFor()
+    await buttons.first().click()
+    await buttons.nth(1).waitFor({ state: 'detached' })
+    await buttons.hover()
+    await page.mouse.down({ clickCount: 2 })
+    await page.mouse.up({ clickCount: 2 })
+    await settled(page)
+    assert.equal((await cluster.api('GET', '/api/publishers?state=paused')).data.length, 1)
 })
