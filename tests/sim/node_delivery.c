@@ -88,6 +88,19 @@ static void port_propose_joined(void *context, struct slice command)
     proposer_end(node->proposer, NULL, NULL, 0);
 }
 
+/* Few runs have dense traffic, so every other node waits without it. */
+static void port_let_wait(void *context)
+{
+    struct node *node = context;
+    if (node->id % 2 == 1 || proposer_expects_messages(node->proposer))
+        proposer_let_wait(node->proposer, PROPOSER_OUTCOME_MS);
+}
+
+static void port_hurry(void *context)
+{
+    proposer_hurry(((struct node *)context)->proposer);
+}
+
 /* ---- Reads ---- */
 
 struct pipeline_read {
@@ -208,6 +221,8 @@ struct leadership *node_leadership_new(struct node *node)
         .holds_lease = port_holds_lease,
         .propose = port_propose,
         .propose_joined = port_propose_joined,
+        .let_wait = port_let_wait,
+        .hurry = port_hurry,
         .read = port_read,
         .applied_index = port_applied_index,
         .send = port_send,
