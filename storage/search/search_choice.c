@@ -1,5 +1,6 @@
 /* Chooses the query's most selective term, and adds its streams. The number of a term's messages is
- * estimated from how far back its newest ones reach, compared with its oldest one.
+ * estimated from how far back its newest ones reach, compared with its oldest one. Those that
+ * are not indexed yet are counted among the recent terms.
  *
  * A field helps only in topics that index it. In other topics all messages are candidates, and the
  * estimate counts them. */
@@ -117,12 +118,32 @@ static int estimate(struct search *search, const struct search_scope *scope,
     return rc;
 }
 
+static int find_recent(struct search *search, const struct search_scope *scope,
+                       struct search_choice *choice, struct error *error)
+{
+    struct global_row global;
+    int rc = record_get_global(&search->view->transaction, &global, error);
+    if (rc != 0)
+        return rc;
+    const struct recent_query query = {.hash = choice->hash,
+                                       .topics = scope->topics,
+                                       .topic_count = scope->count,
+                                       .after_id =
+                                           MAX(search->first_id, search->index->upto + 1) - 1,
+                                       .last_id = global.next_message_id - 1};
+    choice->recent = recent_terms_find(search->view->recent_terms, &query, &search->arena);
+    choice->estimate += (double)choice->recent.count;
+    return 0;
+}
+
 static int consider(struct search *search, const struct search_scope *scope,
                     struct search_choice candidate, struct search_choice *best, struct error *error)
 {
     const struct message_query *query = search->query;
     bool alone = isinf(best->estimate) && query->term_count + (query->key.length > 0) == 1;
     int rc = alone ? 0 : estimate(search, scope, &candidate, error);
+    if (rc == 0 && candidate.pointer.length == 0)
+        rc = find_recent(search, scope, &candidate, error);
     candidate.found = true;
     if (rc == 0 && candidate.estimate < best->estimate)
         *best = candidate;

@@ -23,6 +23,8 @@
 #include <math.h>
 #include <sys/param.h>
 
+enum { RECENT_FEW = 1024 }; /* Candidates that take about a millisecond. */
+
 static int scope_find(struct search *search, struct search_scope *scope, struct error *error)
 {
     const struct message_query *query = search->query;
@@ -260,20 +262,8 @@ static int plan_rest(struct search *search, const struct search_scope *scope, st
 }
 
 /* Adds the candidates among the newest messages, and lowers `last_id` to below those. */
-static int add_recent(struct search *search, const struct search_scope *scope, uint64_t hash,
-                      struct error *error)
+static int add_recent(struct search *search, struct recent_found found, struct error *error)
 {
-    struct global_row global;
-    int rc = record_get_global(&search->view->transaction, &global, error);
-    if (rc != 0)
-        return rc;
-    const struct recent_query query = {.hash = hash,
-                                       .topics = scope->topics,
-                                       .topic_count = scope->count,
-                                       .after_id = search->first_id - 1,
-                                       .last_id = global.next_message_id - 1};
-    struct recent_found found =
-        recent_terms_find(search->view->recent_terms, &query, &search->arena);
     const struct stream stream = {.kind = STREAM_IDS,
                                   .floor = found.after_id + 1,
                                   .ceiling = search->last_id,
@@ -284,7 +274,7 @@ static int add_recent(struct search *search, const struct search_scope *scope, u
                        search_from(search->query), error);
 }
 
-/* A state or an error may lead to fewer of these messages than the term does. */
+/* A state or an error may lead to fewer of these messages than a common term does. */
 static int plan_unindexed(struct search *search, const struct search_scope *scope,
                           const struct search_choice *choice, struct error *error)
 {
@@ -293,10 +283,10 @@ static int plan_unindexed(struct search *search, const struct search_scope *scop
     uint64_t last_id = search->last_id;
     int rc = 0;
     search->first_id = MAX(first_id, search->index->upto + 1);
-    if (choice->pointer.length == 0 &&
-        (query->states == 0 || (query->states >> DELIVERY_DELIVERED & 1u) != 0) &&
-        !failure_filter_is_set(query->failure))
-        rc = add_recent(search, scope, choice->hash, error);
+    bool is_narrow = (query->states != 0 && (query->states >> DELIVERY_DELIVERED & 1u) == 0) ||
+                     failure_filter_is_set(query->failure);
+    if (choice->pointer.length == 0 && (!is_narrow || choice->recent.count <= RECENT_FEW))
+        rc = add_recent(search, choice->recent, error);
     if (rc == 0)
         rc = plan_rest(search, scope, error);
     search->first_id = first_id;

@@ -1,6 +1,6 @@
 /* recent_terms.h - the keys and attributes of the newest messages, in a ring in memory.
  *
- * The search index lags by a second or more, which under load is more messages than a page of a
+ * The search index lags by tens of thousands of messages, which is more than a page of a
  * search can examine. The ring leads to the few of them that may have a term. It has no lock,
  * because searches run at a low priority, and apply must not wait for one.
  * Thread: the writer adds; any thread finds. */

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 void term_batch_close(struct term_batch *batch)
 {
@@ -60,13 +61,14 @@ static void extend_spans(struct term_batch *batch, const struct message *message
         (struct term_span){.first_id = message->id, .count = 1, .topic_id = message->topic_id};
 }
 
-void term_feed_add(struct term_feed *feed, const struct message *message)
+void term_feed_add(struct term_feed *feed, const struct message *message, size_t size)
 {
     static const struct term_fields no_fields;
     struct term_entry entries[TERM_ENTRIES_MAX];
     struct term_batch *batch = &feed->pending;
     uint32_t count = term_entries(message, &no_fields, NULL, entries);
     recent_terms_add(&feed->recent, message->id, entries, count);
+    atomic_fetch_add(&feed->work, count + MAX(size / 1024, 1));
     feed->cut |= batch_bytes(batch) > BOUND_TERM_FEED_BYTES;
     if (!feed->gathers || feed->cut)
         return;

@@ -43,6 +43,8 @@ struct term_feed {
     bool sealed_gathers;
     bool sealed_cut;
     struct recent_terms recent; /* Gets every message. */
+    /* What indexing all added messages would take: the sum of their terms and their KiB. */
+    _Atomic uint64_t work;
     atomic_bool wanted;
     pthread_mutex_t mutex; /* Guards what follows. */
     struct term_batch ready;
@@ -52,8 +54,8 @@ struct term_feed {
 void term_feed_open(struct term_feed *feed);
 void term_feed_close(struct term_feed *feed);
 
-/* Adds a message whose id is above all earlier ones. Thread: the writer. */
-void term_feed_add(struct term_feed *feed, const struct message *message);
+/* Adds a message of `size` bytes whose id is above all earlier ones. Thread: the writer. */
+void term_feed_add(struct term_feed *feed, const struct message *message, size_t size);
 /* Call it when a commit begins, after the previous one has ended. Thread: the writer. */
 void term_feed_seal(struct term_feed *feed);
 /* Call it when new views see the sealed messages. Thread: the writer. */

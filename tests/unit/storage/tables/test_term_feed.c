@@ -13,7 +13,7 @@ static struct message message_of(uint32_t topic_id, uint64_t id)
 
 static void add(struct term_feed *feed, struct message message)
 {
-    term_feed_add(feed, &message);
+    term_feed_add(feed, &message, 0);
 }
 
 static void commit(struct term_feed *feed)
@@ -310,6 +310,74 @@ static void test_no_term_is_taken_twice(void **state)
     house_close(&house);
 }
 
+static bool may_lag(const struct house *house)
+{
+    return index_may_lag(house->index, house->fixture.store);
+}
+
+static void change_fields(struct house *house, const char *pointer)
+{
+    struct command_topic_update update = {.topic_id = RICH, .options = fixture_topic("rich")};
+    struct encoder fields = {0};
+    if (pointer != NULL)
+        text_list_add(&fields, slice_text(pointer));
+    update.options.indexed_fields = encoder_slice(&fields);
+    command_topic_update_encode(&house->entry, 2000, &update);
+    encoder_close(&fields);
+    fixture_apply(&house->fixture, &house->entry, &(uint32_t){0});
+    fixture_commit(&house->fixture);
+}
+
+static void test_the_index_lags_only_while_searches_can_do_without_it(void **state)
+{
+    struct house house;
+    (void)state;
+    house_open(&house);
+    change_fields(&house, NULL);
+    assert_int_equal(step(&house), 0);
+    assert_false(may_lag(&house)); /* It is empty. */
+    publish(&house, PLAIN, 1);
+    assert_int_equal(step(&house), 0);
+    assert_true(may_lag(&house));
+    index_damaged(house.index);
+    assert_false(may_lag(&house));
+    assert_int_equal(step(&house), 0);
+    assert_true(may_lag(&house));
+    change_fields(&house, "/a");
+    assert_false(may_lag(&house));
+    assert_int_equal(step(&house), 0);
+    assert_false(may_lag(&house));
+    house_close(&house);
+}
+
+/* These messages have no terms, but a new process must read them all. */
+static void test_the_lag_is_bounded_in_messages_and_bytes(void **state)
+{
+    static char large[64 * 1024];
+    struct house house;
+    bool more;
+    (void)state;
+    house_open(&house);
+    change_fields(&house, NULL);
+    publish(&house, PLAIN, 1);
+    assert_int_equal(step(&house), 0);
+    publish(&house, PLAIN, 60000);
+    assert_true(may_lag(&house));
+    memset(large, '1', sizeof large - 1);
+    encode_messages(&house.entry, 2000, PLAIN, 100, large);
+    publish(&house, PLAIN, 1);
+    assert_false(may_lag(&house));
+    index_close(house.index);
+    fixture_reopen(&house.fixture);
+    assert_int_equal(index_open(house.directory, FIXTURE_MAP_BYTES, &house.index, NULL), 0);
+    do {
+        assert_false(may_lag(&house));
+        assert_int_equal(index_step(house.index, house.fixture.store, &more, NULL), 0);
+    } while (more);
+    assert_true(may_lag(&house));
+    house_close(&house);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +390,8 @@ int main(void)
         cmocka_unit_test(test_the_index_comes_to_the_end),
         cmocka_unit_test(test_a_commit_between_two_steps_is_indexed),
         cmocka_unit_test(test_no_term_is_taken_twice),
+        cmocka_unit_test(test_the_index_lags_only_while_searches_can_do_without_it),
+        cmocka_unit_test(test_the_lag_is_bounded_in_messages_and_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
