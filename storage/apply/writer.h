@@ -5,9 +5,10 @@
  *                        commit with sync on another thread
  *
  * A commit writes a dozen pages however little has changed. So messages and their deliveries wait
- * for it until a reader needs them, until much has gathered, or for BOUND_COMMIT_MS. All other
- * changes are committed at the end of their *round*, BOUND_ROUND_MS after a change. What has
- * gathered is also judged then, and the statistics are updated.
+ * for it until a reader needs them, until much has gathered, or for BOUND_COMMIT_MS; a few of them
+ * wait for BOUND_COMMIT_QUIET_MS. All other changes are committed at the end of their *round*,
+ * BOUND_ROUND_MS after a change. What has gathered is also judged then, and the statistics are
+ * updated.
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for
@@ -54,6 +55,9 @@ bool writer_admits(struct writer *writer, size_t entry_bytes);
 /* Returns whether the last entry was refused although all earlier ones were measured, so that only
  * more space helps. The producer's thread. */
 bool writer_lacks_space(const struct writer *writer);
+/* Tells whether space is short. Only a commit frees pages and segments of the log, so none then
+ * waits longer than BOUND_COMMIT_MS. Any thread. */
+void writer_need_space(struct writer *writer, bool needs);
 
 /* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the round
  * together with later ones, so that an idle node does not wake a thread for each entry. One

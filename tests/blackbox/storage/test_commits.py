@@ -23,6 +23,17 @@ def test_lone_messages_share_commits(node, receiver):
     assert metric(node, COMMITS) - before <= 3 + (time.monotonic() - began) / 2
 
 
+@pytest.mark.nightly
+def test_a_quiet_node_commits_twice_a_minute(node):
+    node.topic()
+    time.sleep(12)  # It finds out that it is quiet.
+    before, began = metric(node, COMMITS), time.monotonic()
+    for number in range(50):
+        node.publish(number)
+        time.sleep(1)
+    assert metric(node, COMMITS) - before <= 3 + (time.monotonic() - began) / 15
+
+
 def test_a_local_read_does_not_wait_for_the_planned_commit(cluster):
     leader, follower = cluster.wait_leader(), cluster.followers()[0]
     leader.topic()

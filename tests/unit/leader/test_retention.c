@@ -139,6 +139,49 @@ static void test_discarded_messages_do_not_wait_for_the_rest_to_end(void **state
     assert_int_equal(kept(LARGE), 0);
 }
 
+static void test_a_delay_makes_sweeps_rare_but_slows_no_removal(void **state)
+{
+    (void)state;
+    retention.delay_ms = 5 * SWEEP_MS;
+    assert_int_equal(run_for(12 * SWEEP_MS), 2);
+    encode_messages(&entry, now_ms, SMALL, 10 * EXPIRE_MAX, "1");
+    apply();
+    run_for(7 * SWEEP_MS);
+    assert_int_equal(kept(SMALL), 0);
+}
+
+static bool is_long(uint64_t default_seconds)
+{
+    struct catalog *catalog = catalog_new();
+    struct view *view;
+    apply();
+    fixture_commit(&fixture);
+    assert_int_equal(view_begin(fixture.store, &view, NULL), 0);
+    assert_int_equal(catalog_load(catalog, view, NULL), 0);
+    view_end(view);
+    bool result = retention_is_long(catalog, default_seconds);
+    catalog_free(catalog);
+    return result;
+}
+
+static void test_retention_is_long_only_if_every_limit_is(void **state)
+{
+    enum { DAY = 24 * 3600 };
+    static const uint32_t limits[] = {0, DAY - 1, DAY};
+    struct command_topic_update topic = {.topic_id = SMALL, .options = fixture_topic("small")};
+    struct command_publisher_update publisher = {.publisher_id = 1,
+                                                 .options = fixture_publisher("http://a")};
+    (void)state;
+    assert_false(is_long(DAY - 1));
+    for (int i = 0; i < 9; i++) {
+        topic.options.retention_seconds = limits[i / 3];
+        publisher.options.dead_letter_seconds = limits[i % 3];
+        command_topic_update_encode(&entry, now_ms, &topic);
+        command_publisher_update_encode(&entry, now_ms, &publisher);
+        assert_int_equal(is_long(DAY), i / 3 != 1 && i % 3 != 1);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +190,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_dead_letters_are_scanned_seldom, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_discarded_messages_do_not_wait_for_the_rest_to_end,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_delay_makes_sweeps_rare_but_slows_no_removal, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_retention_is_long_only_if_every_limit_is, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
