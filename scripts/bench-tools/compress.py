@@ -181,7 +181,7 @@ def bench_backlog(arguments: argparse.Namespace) -> None:
                 job.Figures(arguments.messages / seconds, cpu / arguments.messages * 1e6, 0))
     print("\n| a backlog of five topics | messages/s | CPU µs of the leader |\n|---|---|---|")
     for name, found in zip(("compressed", "plain"), turns):
-        rate, cpu_us, _ = map(statistics.median, zip(*found))
+        rate, cpu_us, *_ = map(statistics.median, zip(*found))
         print(f"| {name} | {rate:,.0f} | {cpu_us:.1f} |")
     print("\nRatios of the rates:", ", ".join(f"{a.rate / b.rate:.2f}" for a, b in zip(*turns)))
 

@@ -6,6 +6,7 @@ import argparse
 import base64
 import contextlib
 import json
+import math
 import os
 import random
 import statistics
@@ -20,15 +21,19 @@ from typing import NamedTuple
 import jetstream
 from backlog import PAYLOAD_BYTES, TOOLS, FastReceiver, add_publisher, add_topic, build
 from compare import format_ratio
-from job_writes import add_keys, bench_writes, keys_flag, programs
+from job_latency import bench_latency
+from job_writes import BATCH, add_keys, bench_writes, keys_flag, programs
 from nodes import MEMBERS, TOPIC, Cluster, Node, free_port
 
-PARTS = ("rates", "jetstream", "keys", "writes")
+PARTS = ("rates", "jetstream", "keys", "writes", "latency", "expiry")
 USUAL_KEYS = 1_000_000
 CONNECTIONS = 256
 IN_FLIGHT = 1024
 TURN_SECONDS = 5
 SEARCH_GAP_SECONDS = 0.05
+GATHERED_MESSAGES = 20_000  # Fewer may wait for the search index until the node is idle.
+WINDOW_SECONDS = 600  # The shortest that a node accepts.
+EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}", "--retention=60")
 DELIVERED_TOPIC = "delivered"
 SECRET = "whsec_" + base64.b64encode(bytes(32)).decode()
 
@@ -54,6 +59,7 @@ class Figures(NamedTuple):
     rate: float
     cpu_us: float
     p99_ms: float
+    loop_us: float = math.nan  # CPU time of the leader's event loop.
 
 
 def start_wrk(node: Node, connections: int, load: Load) -> subprocess.Popen[str]:
@@ -85,32 +91,33 @@ def search_p99_ms(node: Node, load: subprocess.Popen[str]) -> float:
     return sorted(took)[len(took) * 99 // 100] * 1000
 
 
-def settle(cluster: Cluster) -> None:
+def settle(cluster: Cluster, unindexed: int = 0) -> None:
     """Waits for the deliveries and the search indexes, whose CPU time belongs to the job."""
     for node in cluster.nodes:
         node.connection.close()  # It may have been idle for too long.
     last = cluster.leader.get("/api/messages?limit=1")["data"][0]["id"]
     while cluster.metric("postoffice_backlog_messages") > 0 or any(
-        node.metric("postoffice_indexed_message_id") < last for node in cluster.nodes
+        node.metric("postoffice_indexed_message_id") < last - unindexed for node in cluster.nodes
     ):
         time.sleep(0.2)
 
 
-def measure(cluster: Cluster, load: Load) -> Figures:
-    settle(cluster)
+def measure(cluster: Cluster, load: Load, unindexed: int = 0) -> Figures:
+    settle(cluster, unindexed)
     leader = cluster.leader = cluster.find_leader()
     nodes = cluster.nodes if load.extras else [leader]
-    cpu = cluster.cpu_seconds()
+    cpu, loop = cluster.cpu_seconds(), leader.loop_seconds()
     runs = [start_wrk(node, CONNECTIONS // len(nodes), load) for node in nodes]
     search_ms = search_p99_ms(leader, runs[0]) if load.searched else None
     found = [read_figures(run.communicate()[0]) for run in runs]
     waiting = leader.metric("postoffice_backlog_messages")
-    settle(cluster)
+    settle(cluster, unindexed)
     messages = sum(one["requests"] - one["failed"] for one in found)
     return Figures(
         (messages - waiting) / max(one["seconds"] for one in found),
         (cluster.cpu_seconds() - cpu) / messages * 1e6,
         search_ms or max(one["p99_us"] for one in found) / 1000,
+        (leader.loop_seconds() - loop) / messages * 1e6,
     )
 
 
@@ -121,13 +128,14 @@ def print_row(name: str, sides: list[list[Figures]]) -> None:
     for other in columns[1:]:
         for ours, theirs in zip(columns[0], other, strict=True):
             cells.append(format_ratio([a / b for a, b in zip(ours, theirs, strict=True)]))
+    cells = ["" if "nan" in cell else cell for cell in cells]
     print(f"| {name} | {' | '.join(cells)} |", flush=True)
 
 
 def print_head(title: str, against: str | None) -> None:
-    heads = [title, "messages/s", "CPU µs", "p99 ms"]
+    heads = [title, "messages/s", "CPU µs", "p99 ms", "leader's loop µs"]
     if against:
-        heads += [f"rate against {against}", "CPU", "p99"]
+        heads += [f"rate against {against}", "CPU", "p99", "loop"]
     print(f"\n| {' | '.join(heads)} |\n{'|---' * len(heads)}|")
 
 
@@ -209,6 +217,46 @@ def bench_keys(arguments: argparse.Namespace) -> None:
         print(f"\nIts heap is {many.leader.anonymous_mib():.0f} MiB.")
 
 
+def run_steadily(cluster: Cluster, turns: int) -> list[Figures]:
+    """The pauses between these turns count, because old messages are removed in them too."""
+    found = []
+    for _ in range(turns):
+        before, began = delivered(cluster), time.monotonic()
+        figures = measure(cluster, WHOLE_JOB, GATHERED_MESSAGES)
+        rate = (delivered(cluster) - before) / (time.monotonic() - began)
+        found.append(figures._replace(rate=rate))
+    return found
+
+
+def delivered(cluster: Cluster) -> int:
+    return int(cluster.leader.get("/api/publishers/1")["data"]["delivered"])
+
+
+def bench_expiry(arguments: argparse.Namespace) -> None:
+    """Messages expire in pauses too, so the plain cluster runs only before and after the other."""
+    def run_plain() -> list[Figures]:
+        with prepared(arguments, arguments.binary, arguments.keys) as cluster:
+            settle(cluster)
+            return run_steadily(cluster, half)
+
+    half = max(1, arguments.seconds // TURN_SECONDS // 2)
+    flags = [*arguments.flags, *EXPIRING, "--max-idempotency-keys=100000000"]
+    changed = argparse.Namespace(**{**vars(arguments), "flags": flags})
+    plain = run_plain()
+    with prepared(changed, arguments.binary, BATCH) as cluster:
+        ripe = time.monotonic() + WINDOW_SECONDS + TURN_SECONDS
+        while time.monotonic() < ripe:
+            run_steadily(cluster, 1)
+        expiring = run_steadily(cluster, 2 * half)
+        kept = cluster.leader.get(f"/api/topics/{DELIVERED_TOPIC}")["data"]["messages"]
+        keys, total = cluster.metric("postoffice_idempotency_keys"), delivered(cluster)
+    plain += run_plain()
+    print_head("the whole job without a rest", "the first row")
+    print_row("nothing expires", [plain, plain])
+    print_row("messages and keys expire as fast as they come", [expiring, plain])
+    print(f"\nOf {total:,} messages, {kept:,} and {keys:,.0f} keys are left.")
+
+
 def bench(arguments: argparse.Namespace) -> None:
     parts = arguments.job_part or PARTS
     if "rates" in parts:
@@ -219,3 +267,7 @@ def bench(arguments: argparse.Namespace) -> None:
         bench_keys(arguments)
     if "writes" in parts:
         bench_writes(arguments)
+    if "latency" in parts:
+        bench_latency(arguments)
+    if "expiry" in parts:
+        bench_expiry(arguments)

@@ -17,9 +17,9 @@ from pathlib import Path
 from backlog import PAYLOAD_BYTES, FastReceiver, add_publisher, add_topic
 from nodes import TOPIC, Node
 
-RATES = (500, 20, 1)
-SECONDS = 30  # The kernel writes the search index back this often.
-QUIET_SECONDS = 7  # For the last commit of the store.
+# With few messages, one step of the search index would decide the result.
+SECONDS_BY_RATE = {500: 30, 20: 30, 1: 120}
+QUIET_SECONDS = 7  # For the search index to be written back.
 CLIENTS_MAX = 10
 BATCH = 1000
 SECTOR_BYTES = 512
@@ -66,8 +66,11 @@ def own_device(parent: str | None) -> Iterator[Path]:
             subprocess.run(["umount", mounted], check=True)
 
 
-def written(place: Path) -> tuple[int, int]:
-    """Returns the device's writes and their bytes so far."""
+def written(node: Node, place: Path) -> tuple[int, int]:
+    """Returns the device's writes and their bytes, once all messages are committed and indexed."""
+    last = node.get("/api/messages?limit=1")["data"][0]["id"]
+    while node.metric("postoffice_indexed_message_id") < last:
+        time.sleep(0.5)
     time.sleep(QUIET_SECONDS)
     subprocess.run(["sync", "-f", place], check=True)
     device = place.stat().st_dev
@@ -91,7 +94,7 @@ def publish_at(node: Node, times: list[float]) -> None:
 
 def publish_steadily(node: Node, rate: int) -> None:
     began = time.monotonic()
-    times = [began + number / rate for number in range(rate * SECONDS)]
+    times = [began + number / rate for number in range(rate * SECONDS_BY_RATE[rate])]
     clients = min(rate, CLIENTS_MAX)
     with ThreadPoolExecutor(clients) as pool:
         list(pool.map(lambda first: publish_at(node, times[first::clients]), range(clients)))
@@ -105,11 +108,11 @@ def measure(binary: Path, arguments: argparse.Namespace) -> None:
         stack.callback(receiver.close)
         add_publisher(node.begin(), TOPIC, receiver.url(), active=True)
         add_keys(node, arguments.keys)
-        after = written(place)
-        for rate in RATES:
+        after = written(node, place)
+        for rate, seconds in SECONDS_BY_RATE.items():
             publish_steadily(node, rate)
-            before, after = after, written(place)
-            writes, size = ((after[i] - before[i]) / SECONDS for i in (0, 1))
+            before, after = after, written(node, place)
+            writes, size = ((after[i] - before[i]) / seconds for i in (0, 1))
             figures = f"{size / rate / 1024:.1f} | {writes:,.0f} | {size * 86400 / 1e9:,.1f}"
             print(f"| {rate} | {figures} |", flush=True)
 
