@@ -118,7 +118,7 @@ static int estimate(struct search *search, const struct search_scope *scope,
     return rc;
 }
 
-static int find_recent(struct search *search, const struct search_scope *scope,
+int search_find_recent(struct search *search, const struct search_scope *scope,
                        struct search_choice *choice, struct error *error)
 {
     struct global_row global;
@@ -143,7 +143,7 @@ static int consider(struct search *search, const struct search_scope *scope,
     bool alone = isinf(best->estimate) && query->term_count + (query->key.length > 0) == 1;
     int rc = alone ? 0 : estimate(search, scope, &candidate, error);
     if (rc == 0 && candidate.pointer.length == 0)
-        rc = find_recent(search, scope, &candidate, error);
+        rc = search_find_recent(search, scope, &candidate, error);
     candidate.found = true;
     if (rc == 0 && candidate.estimate < best->estimate)
         *best = candidate;

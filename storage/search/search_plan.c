@@ -23,8 +23,6 @@
 #include <math.h>
 #include <sys/param.h>
 
-enum { RECENT_FEW = 1024 }; /* Candidates that take about a millisecond. */
-
 static int scope_find(struct search *search, struct search_scope *scope, struct error *error)
 {
     const struct message_query *query = search->query;
@@ -74,18 +72,33 @@ static int add_scheduled(struct search *search, const struct search_scope *scope
     return rc;
 }
 
+static int add_recent(struct search *search, struct recent_found found, struct error *error)
+{
+    const struct stream stream = {.kind = STREAM_IDS,
+                                  .floor = found.after_id + 1,
+                                  .ceiling = search->last_id,
+                                  .ids = found.ids,
+                                  .id_count = found.count};
+    return streams_add(&search->streams, NULL, &search->arena, &stream, DATABASE_MESSAGE,
+                       search_from(search->query), error);
+}
+
 /* Adds the messages that were scheduled and released, whose position is not their id. `spos` has
- * those of all topics. */
+ * those of all topics, so one topic uses it only between the index and the recent terms. */
 static int add_released(struct search *search, struct error *error)
 {
-    uint64_t floor = 0;
-    int rc = 0;
-    if (search->topic_id != 0 && search->index->upto > 0) {
-        floor = search->index->upto + 1;
-        rc = search_add_later(search, &search->topic_id, 1, error);
-    }
-    return rc == 0 ? search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix, floor,
-                                UINT64_MAX, error)
+    const struct search_scope topic = {.topics = &search->topic_id, .count = 1};
+    struct search_choice later = {.hash = term_hash(SEARCH_LATER, slice_text(""), slice_text(""))};
+    if (search->topic_id == 0 || search->index->upto == 0)
+        return search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix, 0, UINT64_MAX,
+                          error);
+    int rc = search_add_later(search, topic.topics, topic.count, error);
+    if (rc == 0)
+        rc = search_find_recent(search, &topic, &later, error);
+    if (rc == 0)
+        rc = add_recent(search, later.recent, error);
+    return rc == 0 ? search_add(search, STREAM_NUMBERS, DATABASE_RELEASED, no_prefix,
+                                search->index->upto + 1, later.recent.after_id, error)
                    : rc;
 }
 
@@ -261,32 +274,17 @@ static int plan_rest(struct search *search, const struct search_scope *scope, st
     return plan_states(search, scope, error);
 }
 
-/* Adds the candidates among the newest messages, and lowers `last_id` to below those. */
-static int add_recent(struct search *search, struct recent_found found, struct error *error)
-{
-    const struct stream stream = {.kind = STREAM_IDS,
-                                  .floor = found.after_id + 1,
-                                  .ceiling = search->last_id,
-                                  .ids = found.ids,
-                                  .id_count = found.count};
-    search->last_id = MIN(search->last_id, found.after_id);
-    return streams_add(&search->streams, NULL, &search->arena, &stream, DATABASE_MESSAGE,
-                       search_from(search->query), error);
-}
-
-/* A state or an error may lead to fewer of these messages than a common term does. */
 static int plan_unindexed(struct search *search, const struct search_scope *scope,
                           const struct search_choice *choice, struct error *error)
 {
-    const struct message_query *query = search->query;
     uint64_t first_id = search->first_id;
     uint64_t last_id = search->last_id;
     int rc = 0;
     search->first_id = MAX(first_id, search->index->upto + 1);
-    bool is_narrow = (query->states != 0 && (query->states >> DELIVERY_DELIVERED & 1u) == 0) ||
-                     failure_filter_is_set(query->failure);
-    if (choice->pointer.length == 0 && (!is_narrow || choice->recent.count <= RECENT_FEW))
+    if (choice->pointer.length == 0) {
         rc = add_recent(search, choice->recent, error);
+        search->last_id = MIN(last_id, choice->recent.after_id);
+    }
     if (rc == 0)
         rc = plan_rest(search, scope, error);
     search->first_id = first_id;
