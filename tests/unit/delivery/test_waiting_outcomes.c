@@ -123,12 +123,31 @@ static void test_a_success_of_at_most_once_does_not_wait(void **state)
     assert_int_equal(world_counts(world, 1).delivered, 1);
 }
 
+static void test_a_failure_among_successes_does_not_wait(void **state)
+{
+    struct world *world = *state;
+    world->steady = true;
+    uint32_t id = world_publisher(world, TOPIC, 8, 5);
+    world_publish(world, TOPIC, 5);
+    world_settle(world);
+    world->receivers[id] = RECEIVER_HANGS;
+    world_publish(world, TOPIC, 3);
+    do_all_but_waiting_outcomes(world);
+    assert_int_equal(world->open[id], 3);
+    world->receivers[id] = RECEIVER_PICKY; /* The second of them fails. */
+    world_finish_all(world);
+    world_run(world);
+    assert_false(STAILQ_EMPTY(&world->proposals));
+    assert_false(world_outcomes_wait(world));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nothing_waits_behind_a_waiting_outcome),
         cmocka_unit_test(test_the_law_fails_if_nothing_ends_a_wait),
         WORLD_TEST(test_a_success_of_at_most_once_does_not_wait, 1),
+        WORLD_TEST(test_a_failure_among_successes_does_not_wait, 1),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,8 @@
 #include "src/leader/retention.h"
 #include "storage/model/feature_level.h"
 
+#include <stdio.h>
+
 enum { LARGE = 1, SMALL = 2, MANY = 200000, STEP_MS = 20, SWEEP_MS = 5000 };
 
 static struct fixture fixture;
@@ -182,6 +184,25 @@ static void test_retention_is_long_only_if_every_limit_is(void **state)
     }
 }
 
+static void test_a_delay_does_not_interrupt_a_sweep_of_many_topics(void **state)
+{
+    enum { LAST = 600 };
+    (void)state;
+    for (int id = 3; id <= LAST; id++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", id);
+        const struct topic_options topic = fixture_topic(name);
+        command_topic_create_encode(&entry, now_ms, &topic);
+    }
+    encode_messages(&entry, now_ms, LAST, 1, "1");
+    apply();
+    retention.delay_ms = 5 * SWEEP_MS;
+    now_ms += SWEEP_MS;
+    retention.sweep_due_ms = now_ms;
+    run_for(SWEEP_MS);
+    assert_int_equal(kept(LAST), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -194,6 +215,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_retention_is_long_only_if_every_limit_is, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_a_delay_does_not_interrupt_a_sweep_of_many_topics,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -378,6 +378,37 @@ static void test_the_lag_is_bounded_in_messages_and_bytes(void **state)
     house_close(&house);
 }
 
+/* Otherwise more could gather than the recent terms hold. */
+static void test_each_term_counts_as_work(void **state)
+{
+    struct term_feed feed;
+    (void)state;
+    term_feed_open(&feed);
+    add(&feed, (struct message){.topic_id = 1, .id = 1, .key = slice_text("a")});
+    assert_int_equal(atomic_load(&feed.work), 2);
+    term_feed_close(&feed);
+}
+
+static void test_the_index_lags_less_with_many_topics(void **state)
+{
+    struct house house;
+    (void)state;
+    house_open(&house);
+    for (int i = 0; i < 1024; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", i);
+        const struct topic_options topic = fixture_topic(name);
+        command_topic_create_encode(&house.entry, 1000, &topic);
+    }
+    change_fields(&house, NULL);
+    publish(&house, PLAIN, 1);
+    assert_int_equal(step(&house), 0);
+    assert_true(may_lag(&house));
+    publish(&house, PLAIN, 16000);
+    assert_false(may_lag(&house));
+    house_close(&house);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +423,8 @@ int main(void)
         cmocka_unit_test(test_no_term_is_taken_twice),
         cmocka_unit_test(test_the_index_lags_only_while_searches_can_do_without_it),
         cmocka_unit_test(test_the_lag_is_bounded_in_messages_and_bytes),
+        cmocka_unit_test(test_each_term_counts_as_work),
+        cmocka_unit_test(test_the_index_lags_less_with_many_topics),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
