@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cluster import PATIENT
 from node import Node, free_port, wait_until
+from steps.monitoring import wait_headline
 
 
 def told_of(node, member):
@@ -38,6 +39,8 @@ def test_a_copy_of_a_member_is_refused(new_cluster):
             return True
 
         wait_until(everybody_says_so, "the others name the copy")
+        headline = wait_headline(original, "member_faulty")
+        assert headline == (f"Node {number} reports a fault", "Read its log.")
         own = wait_until(
             lambda: (told := told_of(copy, number))["state_reason"] and told,
             "the copy says that it is refused",

@@ -7,6 +7,7 @@ from link_line import Line, booked, copy_disk, guard, link, links, listed, store
 from node import run_program, wait_until
 from receiver import Reply
 from steps.links import copies_of
+from steps.monitoring import wait_headline
 from steps.storage import backup, restore
 from steps.upgrade import wait_level
 
@@ -221,6 +222,10 @@ def test_both_sides_tell_of_a_loss_that_cannot_be_replayed(shop, centre, line, r
     restored = put_backup()
     wait_until(lambda: links(restored, SALES)[0]["loss_at"], "the centre knows of the loss")
     assert "could not replay" in run_program("status", f"--url={restored.url}").stdout
+    assert wait_headline(restored, "site_loss") == (
+        "Site anonymous could not resend all that this centre has lost",
+        "Look for those messages in the site's backups.",
+    )
     shop.wait_log("the oldest cannot be replayed")
     restored.wait_log("messages are lost")
     query = "topic=postoffice.events&attr.type=link.loss"

@@ -144,5 +144,15 @@ def listed(node, query=""):
     return answer.json()
 
 
+def wait_headline(node, kind):
+    """Returns the title and the remedy of a problem of this kind."""
+
+    def found():
+        troubles = (listed(node) or {}).get("data", [])
+        return [(each["title"], each["remedy"]) for each in troubles if each["kind"] == kind]
+
+    return wait_until(found, f"the problem {kind}")[0]
+
+
 def counts(node):
     return {each["kind"]: each["count"] for each in listed(node)["counts"]}
