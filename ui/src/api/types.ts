@@ -4157,6 +4157,7 @@ export interface operations {
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];
+            507: components["responses"]["StoreFull"];
         };
     };
     explainMessage: {
@@ -4657,6 +4658,7 @@ export interface operations {
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];
+            507: components["responses"]["StoreFull"];
         };
     };
     compareTopic: {
