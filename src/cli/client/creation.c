@@ -94,6 +94,8 @@ static int handle_refusal(struct client *client, const struct invocation *invoca
         print_json(found);
     else
         creation->show_found(invocation, found);
+    if (found == NULL && kept.status == CONFLICT && creation->on_conflict != NULL)
+        creation->on_conflict(client, invocation, creation);
     int status = found == NULL ? STATUS_FAILED : STATUS_DONE;
     json_decref(found);
     json_decref(json);

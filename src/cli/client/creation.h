@@ -15,6 +15,9 @@ struct creation {
     json_t *body;            /* creation_run() frees it. */
     answer_show *show;       /* Prints the new object. */
     answer_show *show_found; /* Prints the object that already existed. */
+    /* Follows the error if the request conflicts with another object; may be NULL. */
+    void (*on_conflict)(struct client *client, const struct invocation *invocation,
+                        const struct creation *creation);
 };
 
 /* Returns the exit status. */
