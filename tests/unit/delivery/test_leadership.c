@@ -48,6 +48,12 @@ static void port_propose(void *context, struct slice bytes, uint64_t token)
     fixture->token = token;
 }
 
+/* The tests decide when a proposal is applied. */
+static void port_ignore(void *context)
+{
+    (void)context;
+}
+
 static void port_read(void *context, const struct delivery_read *read)
 {
     struct fixture *fixture = context;
@@ -137,6 +143,8 @@ static int setup(void **state)
         .accepts = port_accepts,
         .holds_lease = port_holds_lease,
         .propose = port_propose,
+        .let_wait = port_ignore,
+        .hurry = port_ignore,
         .read = port_read,
         .send = port_send,
         .recall = port_recall,
