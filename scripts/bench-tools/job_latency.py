@@ -69,7 +69,7 @@ def measure(node: Node, name: str, turn: int) -> list[float]:
 
 
 def bench_latency(arguments: argparse.Namespace) -> None:
-    print(f"\n| about {RATE} messages/s | p50 ms | p99 ms |\n|---|---|---|")
+    print(f"\n| with pauses of {1000 // RATE} ms on average | p50 ms | p99 ms |\n|---|---|---|")
     with contextlib.ExitStack() as stack:
         nodes = []
         for binary in programs(arguments):
