@@ -612,6 +612,18 @@ static uint32_t any_replay(struct trial *trial)
     return below(trial, 10) == 0 ? id + 1 : id;
 }
 
+/* By chance alone, a discard would seldom fall between a replay's start and its step. */
+static void discard_ahead(struct trial *trial, uint32_t publisher_id, uint64_t position)
+{
+    struct naive *naive = trial->naive;
+    if (position > naive->sequence || naive->at[position] == 0)
+        return;
+    struct command_decision decision = {.publisher_id = publisher_id,
+                                        .message_id = naive->at[position]};
+    command_decision_encode(&trial->entry, COMMAND_DISCARD, trial->now_ms, &decision);
+    expect(trial, naive_decision(naive, true, &decision));
+}
+
 static void do_replay_step(struct trial *trial)
 {
     struct naive *naive = trial->naive;
@@ -634,6 +646,8 @@ static void do_replay_step(struct trial *trial)
     while (step.count > 0 && positions[0] < step.from) {
         memmove(positions, positions + 1, --step.count * sizeof positions[0]);
     }
+    if (naive->has_level_10 && job.state == REPLAY_RUNNING && step.count % 2 == 1)
+        discard_ahead(trial, job.publisher_id, positions[0]);
     command_replay_step_encode(&trial->entry, trial->now_ms, &step);
     expect(trial, naive_replay_step(naive, &step));
 }
