@@ -80,8 +80,9 @@ static const char *expiry_fault(const X509 *certificate, uint64_t now_ms, struct
     char day[32] = "";
     if (expires_ms(certificate) > now_ms)
         return NULL;
-    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
-        strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S UTC", &end);
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1)
+        return "the certificate has an invalid expiry date";
+    strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S UTC", &end);
     return print(arena, "the certificate expired on %s", day);
 }
 
@@ -96,15 +97,16 @@ static const char *use_fault(X509 *certificate, struct arena *arena)
     return fault;
 }
 
-/* Returns the earliest end among the certificates of a chain. */
+/* Returns the earliest valid end among the certificates of a chain. */
 static uint64_t chain_expires_ms(struct slice text, struct arena *arena)
 {
     uint64_t earliest = UINT64_MAX;
     X509 *certificate;
     BIO *in = open_text(text, arena);
     while ((certificate = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL) {
-        if (expires_ms(certificate) < earliest)
-            earliest = expires_ms(certificate);
+        uint64_t end_ms = expires_ms(certificate);
+        if (end_ms != 0 && end_ms < earliest)
+            earliest = end_ms;
         X509_free(certificate);
     }
     BIO_free(in);

@@ -247,6 +247,36 @@ static void test_names_with_breaks(void **state)
     assert_true(client_key_fits(key, kept));
 }
 
+static struct slice issue_until(const char *date)
+{
+    BIO *in = BIO_new_mem_buf(certificate.data, (int)certificate.length);
+    BIO *out = BIO_new(BIO_s_mem());
+    X509 *made = PEM_read_bio_X509(in, NULL, NULL, NULL);
+    ASN1_STRING_set(X509_getm_notAfter(made), date, -1);
+    assert_int_not_equal(X509_sign(made, own, EVP_sha256()), 0);
+    PEM_write_bio_X509(out, made);
+    X509_free(made);
+    BIO_free(in);
+    return text_of(out);
+}
+
+static void test_invalid_date_is_refused_with_its_cause(void **state)
+{
+    (void)state;
+    EXPECT_WORDS(certificate_fault(issue_until("301301000000Z")), "invalid expiry date");
+}
+
+static void test_invalid_date_of_an_issuer_does_not_hide_the_expiry(void **state)
+{
+    (void)state;
+    struct slice kept = {0};
+    struct client_certificate shown;
+    struct slice chain = join("%s%s", certificate, issue_until("301301000000Z"));
+    assert_null(client_certificate_read(chain, now_ms, &arena, &kept));
+    assert_true(client_certificate_describe(kept, &shown));
+    assert_int_equal(shown.expires_ms, now_ms + 60000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +287,8 @@ int main(void)
         cmocka_unit_test(test_key_and_certificate_belong_together),
         cmocka_unit_test(test_what_is_shown),
         cmocka_unit_test(test_names_with_breaks),
+        cmocka_unit_test(test_invalid_date_is_refused_with_its_cause),
+        cmocka_unit_test(test_invalid_date_of_an_issuer_does_not_hide_the_expiry),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
