@@ -50,11 +50,12 @@ struct inbox_renewal {
     struct inbox_signature signatures[2];
     uint32_t count;
     enum inbox_secret secret; /* The one that the receiver needs. */
+    bool is_guess;            /* `wants_new_secret` has decided that. */
 };
 /* Signs a webhook of a signed inbox anew if its signature has aged, or was made with an earlier
  * secret. Where the scheme has a list, a replaced secret that still holds signs too. A webhook from
  * before a change of kind is signed only if its signature is right. The caller has zeroed
- * `count` and `secret`. */
+ * `count`, `secret` and `is_guess`. */
 void inbox_renew(struct inbox_verifier *verifier, const struct inbox_options *inbox,
                  const struct inbox_webhook *webhook, uint64_t now_ms,
                  struct inbox_renewal *renewal);

@@ -422,6 +422,8 @@ static void send_next(struct pipeline *pipeline, uint64_t now_ms, struct deliver
     slot->follows = pipeline->request.rest < slot->request_count;
     slot->probe = pipeline_in_outage(pipeline);
     slot->old_target = false;
+    if (slot->options_version != pipeline->options_version)
+        slot->rejected_secret = INBOX_SECRET_ANY; /* The target or its statuses may be others. */
     slot->options_version = pipeline->options_version;
     slot->dispatched_ms = now_ms;
     pipeline->metrics->doubtful += slot->doubt;
@@ -441,6 +443,7 @@ static void send_next(struct pipeline *pipeline, uint64_t now_ms, struct deliver
                                        .doubt = slot->doubt ||
                                                 message_may_be_duplicate(&slot->shared->message),
                                        .fresh = slot->repeated,
+                                       .rejected_secret = slot->rejected_secret,
                                        .follows = slot->follows,
                                        .rest = pipeline->request.rest,
                                        .link = &pipeline->link.head,

@@ -10,6 +10,7 @@
 #include "shared_message.h"
 #include "storage/model/attempt.h"
 #include "storage/model/command.h"
+#include "storage/model/inbox_secret.h"
 
 /* pipeline.h has a picture. */
 enum slot_state {
@@ -31,16 +32,16 @@ struct slot {
     uint32_t attempt;              /* Number of the open attempt. */
     uint32_t budget_from;          /* Attempts before it do not count. */
     struct past_attempts past;
-    uint32_t replay_id; /* 0: none. */
-    uint64_t key;       /* Of an ordered message; 0: none. */
-    bool doubt;         /* An earlier attempt may have arrived. */
-    bool undecided;     /* One since a user has retried or replayed the message. */
-    bool ordered;       /* It counts in the publisher's order. */
-    bool probe;         /* Sent while the circuit was open. */
-    bool old_target;    /* Sent to a target that was replaced meanwhile. */
-    bool repeated;  /* Sent again under the same grant, because the first connection was stale. */
-    bool withdrawn; /* SETTLING without an outcome. */
-    bool erased;    /* The store does not have it any more. */
+    uint32_t replay_id;       /* 0: none. */
+    uint64_t key;             /* Of an ordered message; 0: none. */
+    bool doubt;               /* An earlier attempt may have arrived. */
+    bool undecided;           /* One since a user has retried or replayed the message. */
+    bool ordered;             /* It counts in the publisher's order. */
+    bool probe;               /* Sent while the circuit was open. */
+    bool old_target;          /* Sent to a target that was replaced meanwhile. */
+    bool repeated;            /* Sent again under the same grant (pipeline_result.c). */
+    bool withdrawn;           /* SETTLING without an outcome. */
+    bool erased;              /* The store does not have it any more. */
     uint32_t options_version; /* Of the options that it is sent with, ... */
     uint64_t dispatched_ms;   /* ... at this time, ... */
     uint32_t number;          /* ... as this request of the pace, ... */
@@ -55,6 +56,8 @@ struct slot {
     bool follows;           /* ... of which it is not the first. */
     uint32_t request_max;   /* After a rejection; 0: no limit. */
     bool behind;            /* An earlier one waits in the store: it must not be sent. */
+    /* The guess that has got the dead status in `outcome`; INBOX_SECRET_ANY: none. */
+    enum inbox_secret rejected_secret;
     struct outcome outcome;
     char *texts; /* Owned: the response and headers of outcome.attempt. */
 };
