@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from link_line import Line, link, listed
-from node import BINARY, wait_until
+from node import BINARY, wait_next_millisecond, wait_until
 from released_data import since
 from steps.links import copies_of
 from steps.upgrade import FOLDER, level, needs_released, wait_level
@@ -69,7 +69,9 @@ def test_every_answer_and_request_has_the_id_from_publishing(new_node, receiver,
 
 def test_the_id_of_a_copy_names_no_message_here(new_node):
     one, other = copies_of(started(new_node, None), new_node, 2)
-    own, foreign = (each.publish(1)["public_id"] for each in (one, other))
+    own = one.publish(1)["public_id"]
+    wait_next_millisecond()  # The messages differ only in their time.
+    foreign = other.publish(1)["public_id"]
     path = f"/api/messages/{foreign}"
     for answer in (one.get(path), one.post(f"{path}/discard", {}), one.delete(path)):
         assert answer.status == 404

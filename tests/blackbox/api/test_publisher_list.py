@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from node import run_program, wait_until
+from node import run_program, wait_next_millisecond, wait_until
 from receiver import fail, ok
 from steps.api import assert_problem
 
@@ -70,6 +70,7 @@ def test_filters(node, five):
 
 def test_order_by_age(node, five):
     for topic, names in [("Invoices", "c"), ("orders", "ab")]:
+        wait_next_millisecond()
         node.publish(1, topic)
         for name in names:
             node.wait_backlog(five[name], 1)

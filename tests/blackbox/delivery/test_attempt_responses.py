@@ -6,7 +6,7 @@ import json
 import pytest
 
 import openapi
-from node import run_program, wait_until
+from node import run_program, wait_next_millisecond, wait_until
 from puller import Forward
 from raw_receiver import RawReceiver, read_request
 from receiver import Reply, fail
@@ -153,6 +153,7 @@ def test_each_attempt_names_the_target_that_got_it(node, receiver, seed):
     publisher = node.publisher(urls[0], max_attempts=1)["id"]
     messages = []
     for url in urls:
+        wait_next_millisecond()
         change(node, publisher, target=url, description=url)
         change(node, publisher, description="another change")
         if messages and seed.random() < 0.5:

@@ -2,7 +2,7 @@
 
 import json
 
-from node import wait_until
+from node import wait_next_millisecond, wait_until
 from receiver import Reply, fail, ok
 from steps.publishers import patch
 
@@ -29,6 +29,7 @@ def test_a_shorter_wait_counts_for_what_waits(node, receiver):
     receiver.behaviour = fail(500)
     refused = node.publish(1)["id"]
     node.wait_state(refused, "retrying")
+    wait_next_millisecond()
     receiver.behaviour = ok
     assert patch(node, publisher, {"seconds_retry": 1}).status == 200
     node.wait_state(refused, "delivered")
@@ -39,6 +40,7 @@ def test_a_shorter_wait_counts_for_what_waits(node, receiver):
         lambda: node.publisher_state(publisher)["state"] == "circuit_open",
         "the circuit is open",
     )
+    wait_next_millisecond()
     receiver.up()
     assert patch(node, publisher, {"seconds_retry": 1}).status == 200
     node.wait_backlog(publisher)

@@ -3,7 +3,7 @@
 import pytest
 
 from busy import busy_processors
-from node import wait_until
+from node import wait_next_millisecond, wait_until
 from receiver import fail, ok
 from steps.api import assert_problem
 from steps.publishers import create, patch
@@ -80,6 +80,7 @@ def test_resume_ends_every_wait(node, new_receiver, refusal):
     publisher = node.publisher(receiver.url, seconds_retry=3600, retry_max_seconds=3600)["id"]
     node.publish_many(range(2))
     wait_until(lambda: node.publisher_state(publisher)["retrying"] == 2, "both wait")
+    wait_next_millisecond()
     receiver.behaviour = ok
     assert node.post(f"/api/publishers/{publisher}/resume").status == 200
     node.wait_backlog(publisher)

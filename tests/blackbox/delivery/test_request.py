@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from node import run_program, wait_until
+from node import run_program, wait_next_millisecond, wait_until
 from receiver import fail_first
 from steps.api import assert_problem
 
@@ -70,6 +70,7 @@ def test_is_what_is_sent(node, new_receiver, options):
     )
     second = told(node, message, publisher)
     assert second["headers"]["postoffice-attempt"] == "2"
+    wait_next_millisecond()
     node.post(f"/api/publishers/{publisher}/resume")  # It ends the wait.
     same(second, receiver.wait_requests(2)[1])
     history = attempts_when_delivered(node, message)

@@ -100,6 +100,12 @@ def wait_until(condition, what, timeout=PATIENCE):
         time.sleep(0.02 if polls < 25 else 0.1)  # Many tests wait at once.
 
 
+def wait_next_millisecond():
+    """Nodes store times in milliseconds, and several requests fit into one."""
+    now = time.time_ns() // 1_000_000
+    wait_until(lambda: time.time_ns() // 1_000_000 > now, "the clock has advanced")
+
+
 class Answer:
     """An HTTP answer, read whole."""
 
