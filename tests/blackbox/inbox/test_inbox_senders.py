@@ -92,6 +92,7 @@ def test_a_webhook_with_an_id_goes_to_the_next_leader(new_cluster, has_successor
     leader = cluster.wait_leader()
     node, other = cluster.others(leader)
     assert post(node, "in", identity="0").status == 200
+    cluster.wait_agreement()  # Unequal logs can cost a second pre-vote, which no term shows.
     term = cluster.told_by(leader)["term"]
     leader.process.send_signal(signal.SIGSTOP)
     with ThreadPoolExecutor() as pool:
