@@ -28,7 +28,8 @@ class RawReceiver:
     def __init__(self, serve, *, tls=None, host="127.0.0.1", port=0):
         self._serve = serve
         self._tls = tls
-        self._listener = socket.create_server((host, port), backlog=256)
+        family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        self._listener = socket.create_server((host, port), family=family, backlog=256)
         self.port = self._listener.getsockname()[1]
         scheme = "http" if tls is None else "https"
         self.url = f"{scheme}://localhost:{self.port}/raw"

@@ -6,7 +6,7 @@ import pytest
 
 from certificates import Authority
 from node import run_program, wait_until
-from raw_receiver import RawReceiver, read_request
+from raw_receiver import RawReceiver, answers, read_request
 from steps.access import limited, new_token, patch
 from steps.targets import faults_of
 from steps.upgrade import wait_level
@@ -61,6 +61,21 @@ def test_the_name_is_still_checked(trusting, own, endpoint, name):
     made = trusting.publisher(endpoint(own.server("other")), name,
                               ca_certificate=own.file.read_text())
     assert failure(trusting, made["id"]) == "tls"
+
+
+@pytest.mark.parametrize("way", ["direct", "libcurl", "own authority"])
+def test_a_close_without_close_notify_ends_a_response(trusting, authority, name, request, way):
+    """Python's servers close in this way. libcurl itself sends to a path with a dot."""
+    wait_level(trusting)
+    trusting.topic(name)
+    pem = authority.file.read_text() if way == "own authority" else None
+    for header, expected in ((b"connection: close", None), (b"content-length: 9", "protocol")):
+        response = b"HTTP/1.0 200 OK\r\n%s\r\n\r\nok" % header
+        receiver = RawReceiver(answers(response), tls=authority.server("localhost"))
+        request.addfinalizer(receiver.close)
+        url = receiver.url + ("/./a" if way == "libcurl" else "")
+        made = trusting.publisher(url, name, ca_certificate=pem)
+        assert failure(trusting, made["id"]) == expected
 
 
 def test_a_customer_sets_it_but_not_for_stored_credentials(node, own, endpoint):

@@ -16,6 +16,7 @@ import pytest
 from dark import light, silent_port
 from forward_proxy import ForwardProxy
 from link_line import link, stored
+from name_server import TYPE_A
 from node import free_port, wait_until
 from proxy import pour
 from puller import TARGET
@@ -244,6 +245,31 @@ def test_the_next_address_follows_one_that_keeps_failing(asking, new_service, fa
     asking.publish_many(range(1, 9))
     asking.wait_backlog(1)
     assert {payload for _, payload in healthy.requests} == set(range(1, 9))
+
+
+@pytest.mark.parametrize("failure", ["status", "certificate"])
+def test_a_failing_ipv6_address_is_left_until_ipv4_fails(
+    asking, names, new_service, authority, failure
+):
+    """Since 8.10, libcurl begins with IPv6 whatever the order of the addresses."""
+    names.addresses["shop.test"] = ["::1", HOSTS[0]]
+    names.late[TYPE_A] = 0.3  # A late answer for IPv6 would not be waited for.
+    port, right = free_port(), authority.server("shop.test")
+    shown = authority.server("other.test") if failure == "certificate" else right
+    sick = new_service(lambda *_: 502, tls=shown, host="::1", port=port)
+    new_service(lambda _, payload: 200 if payload < 8 else 502, tls=right, host=HOSTS[0], port=port)
+    asking.publisher(
+        f"https://shop.test:{port}/", ca_certificate=authority.file.read_text(), max_in_flight=1
+    )
+    asking.publish_many(range(8))
+    asking.wait_backlog(1)
+    assert sick.server.connections > 0 and asking.publisher_state(1)["delivered"] == 8
+    if failure == "status":  # After a failed handshake, an address gets no turn for a minute.
+        sick.server.close()
+        new_service(lambda *_: 200, tls=right, host="::1", port=port)
+        asking.publish_many(range(8, 16))
+        asking.wait_backlog(1)
+        assert asking.publisher_state(1)["delivered"] == 16
 
 
 def test_bad_messages_do_not_drive_the_others_to_a_failing_address(asking, new_service):

@@ -223,6 +223,50 @@ static void test_only_a_run_of_errors_leaves_an_address_and_a_success_returns(vo
     }
 }
 
+static void test_ipv6_counts_as_failed_until_it_works_again(void **state)
+{
+    (void)state;
+    struct name_addresses addresses = one("192.0.2.1");
+    struct ip_address v4, v6;
+    assert_true(ip_address_parse("192.0.2.1", &v4) && ip_address_parse("2001:db8::1", &v6));
+    name_addresses_failed(&addresses, NULL);
+    name_addresses_failed(&addresses, &v4);
+    name_addresses_count_error(&addresses, &v4, 0);
+    assert_false(addresses.v6_has_failed);
+
+    name_addresses_failed(&addresses, &v6);
+    name_addresses_worked(&addresses, &v4);
+    name_addresses_end_errors(&addresses, &v4);
+    name_addresses_end_errors(&addresses, &v6); /* A late response. */
+    assert_true(addresses.v6_has_failed);
+    name_addresses_worked(&addresses, &v6);
+    assert_false(addresses.v6_has_failed);
+
+    name_addresses_count_error(&addresses, &v6, 0);
+    assert_true(addresses.v6_has_failed);
+    name_addresses_end_errors(&addresses, &v6);
+    assert_false(addresses.v6_has_failed);
+}
+
+static void test_half_an_answer_keeps_only_addresses_of_the_same_full_name(void **state)
+{
+    (void)state;
+    struct name_cache cache;
+    name_cache_init(&cache, 10);
+    struct name *name = name_cache_get(&cache, "orders.shop");
+    const struct name_addresses v4 = one("192.0.2.1");
+    const struct name_addresses v6 = {.count = 1, .at[0].v6.sin6_family = AF_INET6};
+    name_found_as(name, "orders.shop.");
+    name_answered(name, &v4, 5000, 100);
+    name_found_as(name, "orders.shop.");
+    name_half_answered(name, &v6, 200);
+    assert_int_equal(name->addresses.count, 2);
+    name_found_as(name, "orders.shop.svc.");
+    name_half_answered(name, &v6, 300);
+    assert_int_equal(name->addresses.count, 1);
+    name_cache_close(&cache);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +279,8 @@ int main(void)
         cmocka_unit_test(test_names_without_addresses),
         cmocka_unit_test(test_failures_give_each_reachable_address_its_turn),
         cmocka_unit_test(test_only_a_run_of_errors_leaves_an_address_and_a_success_returns),
+        cmocka_unit_test(test_ipv6_counts_as_failed_until_it_works_again),
+        cmocka_unit_test(test_half_an_answer_keeps_only_addresses_of_the_same_full_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
