@@ -29,13 +29,17 @@ static struct slice take_word(struct slice *line)
 static void set_domains(struct search_list *list, struct slice line, int most)
 {
     struct slice word = take_word(&line);
+    bool has_root = false;
     if (word.length > 0)
-        list->count = 0;
+        list->count = list->root_at = 0;
     for (; word.length > 0 && list->count < most; word = take_word(&line)) {
-        if (word.length >= NAME_SIZE || slice_is(word, "."))
+        (void)slice_take_prefix(&word, ".");
+        has_root |= word.length == 0;
+        if (word.length == 0 || word.length >= NAME_SIZE)
             continue;
         memcpy(list->domains[list->count], word.data, word.length);
         list->domains[list->count++][word.length] = '\0';
+        list->root_at += !has_root;
     }
 }
 
@@ -55,7 +59,7 @@ static void set_options(struct search_list *list, struct slice line)
 void search_list_parse(struct search_list *list, const struct search_sources *sources)
 {
     struct slice rest = sources->host_name;
-    list->count = 0;
+    list->count = list->root_at = 0;
     list->ndots = 1;
     if (rest.length > 0)
         (void)slice_take_until(&rest, '.');
@@ -80,16 +84,19 @@ static struct slice variable(const char *name)
     return slice_text(value == NULL ? "" : value);
 }
 
-void search_list_read(struct search_list *list)
+bool search_list_read(struct search_list *list)
 {
+    static const char path[] = "/etc/resolv.conf";
     struct encoder file = {0};
     struct error error = {0};
     char host_name[NAME_SIZE] = "";
-    (void)text_file_read("/etc/resolv.conf", FILE_BYTES_MAX, &file, &error);
+    bool is_read =
+        access(path, R_OK) != 0 || text_file_read(path, FILE_BYTES_MAX, &file, &error) == 0;
     (void)gethostname(host_name, sizeof host_name - 1);
     search_list_parse(list, &(struct search_sources){.file = slice_text(encoder_text(&file)),
                                                      .local_domain = variable("LOCALDOMAIN"),
                                                      .options = variable("RES_OPTIONS"),
                                                      .host_name = slice_text(host_name)});
     encoder_close(&file);
+    return is_read;
 }

@@ -13,7 +13,8 @@ enum { SEARCH_DOMAINS = 32 }; /* As many as Kubernetes allows. */
 struct search_list {
     char domains[SEARCH_DOMAINS][NAME_SIZE];
     int count;
-    int ndots; /* A name with so many dots is first tried as it is. */
+    int root_at; /* How many domains come before "."; all, if it is not listed. */
+    int ndots;   /* A name with so many dots is first tried as it is. */
 };
 
 /* What a list is made of. Empty: it is absent. */
@@ -26,7 +27,8 @@ struct search_sources {
 
 void search_list_parse(struct search_list *list, const struct search_sources *sources);
 
-/* Reads this machine's. A file that cannot be read counts as empty. */
-void search_list_read(struct search_list *list);
+/* Reads this machine's. A file that is missing or forbidden counts as empty. Returns false if it
+ * cannot be read otherwise, because a short name leads to another host without its list. */
+bool search_list_read(struct search_list *list);
 
 #endif

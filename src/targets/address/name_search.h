@@ -1,0 +1,44 @@
+/* name_search.h - the names under which a host is looked up, one after another; without I/O.
+ *
+ * The order is glibc's: the host in each domain of the search list, and the host alone. That comes
+ * first if it has at least `ndots` dots, and otherwise last. The first name with addresses wins.
+ *
+ * A failure for one name does not end the search, because some search domains always fail. But it
+ * never takes the search past the name under which the host was last found: a later name may belong
+ * to a stranger, as the public domain orders.shop beside the Service of that name.
+ * Thread: any. */
+#ifndef POSTOFFICE_TARGETS_NAME_SEARCH_H
+#define POSTOFFICE_TARGETS_NAME_SEARCH_H
+
+#include "search_list.h"
+
+enum { NAME_SEARCH_SIZE = 2 * NAME_SIZE + 1 };
+
+/* Why a name has brought no addresses. */
+enum name_miss {
+    NAME_ABSENT, /* A server has said that there are none. */
+    NAME_FAILED, /* The servers have failed or refused. */
+    NAME_SILENT, /* No server has answered. */
+};
+
+struct name_search {
+    /* The one to look up. It ends in a dot, or c-ares would also try this machine's own domain. */
+    char name[NAME_SEARCH_SIZE];
+    const struct search_list *list;
+    const char *host;
+    int count;       /* Of names. */
+    int position;    /* Of `name`. */
+    int plain_at;    /* The position of the host alone. */
+    int found_at;    /* Where it was last found; `count`: nowhere. */
+    bool has_failed; /* So the host's old addresses may still be right. */
+};
+
+/* Stands at the first name. `found_as`: the name under which the host was last found, or NULL.
+ * `list` and `host` must outlive the search. */
+void name_search_begin(struct name_search *search, const struct search_list *list, const char *host,
+                       const char *found_as);
+
+/* Moves on to the next name, or returns false. */
+bool name_search_next(struct name_search *search, enum name_miss miss);
+
+#endif

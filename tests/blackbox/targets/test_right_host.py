@@ -1,0 +1,144 @@
+"""A target's name leads to its own host, also when name servers are slow, silent or failing.
+
+Finds messages that go to a stranger, and names that resolve only with some versions of c-ares.
+"""
+
+import threading
+
+import pytest
+
+from lookups import Lookups
+from name_server import TYPE_A, NameServer
+from node import wait_until
+
+pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
+
+RIGHT, MOVED, STRANGER = "127.0.0.7", "127.0.0.8", "127.0.0.9"
+POD = "search mail.svc.cluster.test svc.cluster.test cluster.test\noptions ndots:5\n"
+SERVICE = "orders.shop.svc.cluster.test"
+
+
+@pytest.fixture
+def hosts(tmp_path):
+    (tmp_path / "hosts").touch()
+    return tmp_path / "hosts"
+
+
+@pytest.fixture
+def start(names, hosts, new_node):
+    """Starts a node that has had quick answers, after which c-ares shortens its timeouts."""
+
+    def make(options="", host_name="node"):
+        names.ttl = 1
+        names.file.write_text(f"nameserver {names.host}\n{options}")
+        names.addresses["*.near.test"] = [RIGHT]
+        look_up = Lookups(new_node(prefix=names.prefix(hosts, host_name)))
+        for label in "abc":
+            assert look_up(f"{label}.near.test.") == {RIGHT}
+        return look_up
+
+    return make
+
+
+def test_the_domain_of_the_node_is_not_searched_for_one_family(start, names):
+    names.addresses |= {"hooks.partner.test": [RIGHT], "*.shop.test": [STRANGER, "::1"]}
+    look_up = start("search other.test\n", "node.shop.test")
+    names.late[TYPE_A] = 0.3
+    assert look_up("hooks.partner.test") == {RIGHT}
+    assert look_up("missing.partner.test") == set()
+
+
+def test_lines_of_etc_hosts_with_a_common_alias_stay_apart(start, hosts):
+    hosts.write_text(f"{STRANGER} crm.live.test crm\n{RIGHT} crm.trial.test crm\n")
+    look_up = start()
+    assert look_up("crm.trial.test") == {RIGHT}
+    assert look_up("crm") == {RIGHT, STRANGER}
+    hosts.write_text(f"{MOVED} crm.trial.test\n")
+    wait_until(lambda: look_up("crm.trial.test") == {MOVED}, "the change is seen")
+
+
+def test_an_alias_is_cached_for_its_own_ttl(start, names):
+    look_up = start()
+    names.ttl = 3600
+    names.addresses |= {"blue.test": [RIGHT], "green.test": [MOVED]}
+    names.aliases["hooks.test"] = ("blue.test", 1)
+    assert look_up("hooks.test") == {RIGHT}
+    names.aliases["hooks.test"] = ("green.test", 1)
+    # No answer is kept for longer than a minute.
+    wait_until(lambda: look_up("hooks.test") == {MOVED}, "the alias is followed", timeout=40)
+
+
+def test_one_late_answer_does_not_change_the_name_server(start, names, request):
+    public = NameServer({"far.test": [RIGHT], "*.near.test": [RIGHT], "crm.test": [STRANGER]})
+    request.addfinalizer(public.close)
+    names.addresses |= {"far.test": [RIGHT], "crm.test": [RIGHT]}
+    names.slow["far.test"] = 0.4
+    look_up = start(f"nameserver {public.host}\n")
+    assert look_up("far.test") == {RIGHT}
+    assert look_up("crm.test") == {RIGHT}
+
+
+def test_answers_without_a_cookie_count_after_one_with_a_cookie(start, names):
+    """So does dnsmasq answer, if it forwards some names to BIND."""
+    names.addresses |= {"crm.test": [RIGHT], "hooks.test": [RIGHT]}
+    names.with_cookie = ["crm.test.corp.test"]
+    assert start("search corp.test\noptions ndots:2\n")("crm.test") == {RIGHT}
+
+
+def test_a_slow_name_is_resolved_after_quick_ones(start, names):
+    names.addresses["far.test"] = [RIGHT]
+    names.slow["far.test"] = 1.5
+    assert start()("far.test") == {RIGHT}
+
+
+def test_a_wrong_denial_of_ipv6_does_not_lead_to_the_next_name(start, names):
+    names.addresses |= {"crm.corp.test": [RIGHT], "crm": [STRANGER]}
+    names.denying_aaaa = ["crm.corp.test"]
+    look_up = start("search corp.test\n")
+    names.late[TYPE_A] = 0.3
+    assert look_up("crm") == {RIGHT}
+
+
+def test_a_short_gap_does_not_lead_a_new_target_to_a_public_domain(start, names):
+    names.addresses |= {SERVICE: [RIGHT], "orders.shop": [STRANGER]}
+    # The answers for the first two domains shorten the timeouts.
+    look_up = start("search a.test b.test svc.cluster.test\noptions ndots:5\n")
+    names.lost = [SERVICE]
+    threading.Timer(3, names.lost.clear).start()
+    assert wait_until(lambda: look_up("orders.shop"), "it is found") == {RIGHT}
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        "failing",
+        pytest.param("lost", marks=[pytest.mark.long, pytest.mark.release_only("long")]),
+    ],
+)
+def test_no_failure_moves_a_working_target_to_a_public_domain(start, names, failure):
+    names.addresses |= {SERVICE: [RIGHT], "orders.shop": [STRANGER]}
+    look_up = start(POD)
+    assert look_up("orders.shop") == {RIGHT}
+    setattr(names, failure, [SERVICE])
+    before = len(names.asked)
+
+    def has_begun_again():
+        assert look_up("orders.shop") == {RIGHT}
+        asked = names.asked[before:]
+        return SERVICE in asked and len(asked) > 4 and asked.count(first) > 2
+
+    first = "orders.shop.mail.svc.cluster.test"
+    wait_until(has_begun_again, "one search has failed, and the next has begun")
+    assert "orders.shop" not in names.asked
+
+
+def test_a_host_behind_failing_domains_follows_its_changes(start, names):
+    names.failing = ["cluster.test"]
+    names.addresses["orders.shop"] = [STRANGER]
+    look_up = start(POD)
+    assert look_up("orders.shop") == {STRANGER}
+    for addresses in ([MOVED], [], [STRANGER]):
+        names.addresses["orders.shop"] = addresses
+        wait_until(lambda: look_up("orders.shop") == set(addresses), f"it has {addresses}")
+    names.addresses[SERVICE], names.failing = [RIGHT], []
+    wait_until(lambda: look_up("orders.shop") == {RIGHT}, "the earlier name wins")
