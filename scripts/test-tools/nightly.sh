@@ -21,7 +21,8 @@ suite_simulation() {
 }
 
 suite_blackbox() {
-    export POSTOFFICE_SLOW=yes
+    export POSTOFFICE_SLOW=yes POSTOFFICE_IMAGE_LIBRARIES=yes
+    step "update the image's libraries" scripts/with-image-libraries --update || return
     step "build lto" build lto postoffice || return
     tests "black box on lto" black_box lto 8 -m "not solo and not own_suite" tests/blackbox
     tests "solo black box on lto" black_box lto 3 -m "solo and not own_suite" tests/blackbox

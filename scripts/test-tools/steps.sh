@@ -43,7 +43,8 @@ remember() { # $1: the function that runs them, $2: its build or files
     # Not all of them: a person's own may hold a token.
     # shellcheck disable=SC2153 # No misspelling.
     declare -p TSAN_OPTIONS POSTOFFICE_{ARM64,SEED,SHAKE,SLOW,WEATHER,TEST_DEFAULTS,TEST_DATA} \
-        POSTOFFICE_{KUBERNETES_TOOLS,MANIFESTS,RELEASE,RELEASED} >"$report.variables" 2>/dev/null
+        POSTOFFICE_{IMAGE_LIBRARIES,KUBERNETES_TOOLS,MANIFESTS,RELEASE,RELEASED} \
+        >"$report.variables" 2>/dev/null
 }
 
 # Runs a command, and shows its output only if it fails. It may write its results to $report.xml or
@@ -138,16 +139,23 @@ same_traces() {
 }
 
 black_box() { # $1: the build's folder is build-$1, $2: as for jobs_for, then arguments of pytest
-    local sanitized=0
+    local sanitized=0 program=$PWD/build-$1/postoffice
     [[ "$1" != ?san ]] || sanitized=1
     remember black_box "$1"
+    if [ -n "${POSTOFFICE_IMAGE_LIBRARIES:-}" ]; then
+        program=$PWD/build-$1/image/postoffice
+        scripts/with-image-libraries "build-$1/postoffice" "$program" || return
+    fi
     # Compiled once, and not by each worker.
     unset PYTHONDONTWRITEBYTECODE
     (($(jobs_for "$2") < 3)) || /usr/bin/python3 -m pytest --co -p no:cacheprovider "${@:3}" >/dev/null
-    POSTOFFICE_BINARY=$PWD/build-$1/postoffice POSTOFFICE_SANITIZED=$sanitized \
+    POSTOFFICE_BINARY=$program POSTOFFICE_SANITIZED=$sanitized \
         shaken /usr/bin/python3 -m pytest -q -rfE --tb=short -n "$(jobs_for "$2")" --dist loadgroup \
         --rootdir=. -p no:cacheprovider --strict-markers --durations=5 --junitxml="$report.xml" "${@:3}"
 }
+
+# The image ships the libraries of Debian 13, and the archive those of Debian 12.
+as_in_image() { POSTOFFICE_IMAGE_LIBRARIES=yes "$@"; }
 
 # Chromium aborts all its requests when any address of its machine comes or goes, as in the
 # black-box tests that lay a network. So it gets a network of its own. That needs root, as those

@@ -334,7 +334,7 @@ def test_fish_completes(scripts, named, tmp_path):
 
 
 def test_install_puts_all_in_place(tmp_path):
-    build = BINARY.parent
+    build = BINARY.parents[1] if BINARY.parent.name == "image" else BINARY.parent
     if not (build / "cmake_install.cmake").exists():
         pytest.skip(f"{build} is no build folder")
     subprocess.run(

@@ -1,11 +1,12 @@
 """Other versions of libraries on a node's machine."""
 
+import os
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from node import run_program
+from node import ROOT, run_program
 
 OTHER_LMDB = """
 char *mdb_version(int *major, int *minor, int *patch)
@@ -21,6 +22,14 @@ def test_no_other_libraft_is_loaded(node):
     maps = Path(f"/proc/{node.process.pid}/maps").read_text()
     assert "libuv" in maps
     assert "libraft" not in maps
+
+
+def test_a_run_with_the_libraries_of_the_image_has_them(node):
+    suite = (ROOT / "scripts/with-image-libraries").read_text().split("\nsuite=")[1].split()[0]
+    assert f"BASE=debian:{suite}-slim" in (ROOT / "Dockerfile").read_text()
+    if "POSTOFFICE_IMAGE_LIBRARIES" in os.environ:
+        maps = Path(f"/proc/{node.process.pid}/maps").read_text().splitlines()
+        assert {"postoffice-image-libraries" in line for line in maps if ".so" in line} == {True}
 
 
 def lmdb_of_version(version, folder):
