@@ -5,8 +5,8 @@
  * found B1 to B16. Each rule here avoids one of them and carries its number. `replica` applies
  * them; nothing else calls raft_step().
  *
- * All are pure: state in, verdict out. The Raft paper is Ongaro and Ousterhout, "In Search of an
- * Understandable Consensus Algorithm" (2014).
+ * All but the last section are pure: state in, verdict out. The Raft paper is Ongaro and
+ * Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014).
  * Thread: any. */
 #ifndef POSTOFFICE_RAFT_GUARD_H
 #define POSTOFFICE_RAFT_GUARD_H
@@ -105,5 +105,38 @@ uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index, u
  * the log is durable and current, or 0 if none of this write's entries is current. */
 uint64_t guard_writes_end(struct guard_writes *writes, uint64_t generation);
 void guard_writes_close(struct guard_writes *writes);
+
+/* --- Writes to the core's fields ---
+ *
+ * libraft has no functions for these, and no other code writes to its fields. Check each against
+ * the source of a new version. */
+
+/* Removes the tracer, for which the core formats a text at every event. Sets the core's time, which
+ * raft_init() takes only from libraft's own I/O. */
+void guard_prepare(struct raft *raft, uint64_t now_ms);
+
+/* B4: begins a new term with a vote for this node, which the core omits for a sole voter. */
+void guard_begin_term(struct raft *raft);
+
+/* B10: sets this node's role, so that a learner can answer as a voter. */
+void guard_set_role(struct raft *raft, int role);
+
+/* Makes a follower forget its leader. While it has one, the core refuses all votes: a voter until
+ * its own timeout, so that an election needs the later of two, and a learner for ever (B10). */
+void guard_forget_leader(struct raft *raft);
+
+/* Allows a second snapshot at this index. The core asserts that the previous one has another. */
+void guard_allow_snapshot(struct raft *raft, uint64_t index);
+
+/* Sets how long after the start of its election timer a follower or candidate asks for votes. The
+ * core draws one to two timeouts: too long for a dead leader, and too short for slow disks. It
+ * draws again whenever it resets the timer. */
+void guard_set_election_wait(struct raft *raft, unsigned wait_ms);
+/* Returns that wait if this node is a candidate past its pre-vote, else 0. */
+unsigned guard_round_ms(struct raft *raft);
+
+/* Takes the time since since_ms off the election timer. The core also counts the time in which a
+ * vote is written, so a voter with a slow disk would depose the candidate that it votes for. */
+void guard_discount_wait(struct raft *raft, uint64_t since_ms, uint64_t now_ms);
 
 #endif

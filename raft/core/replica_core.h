@@ -68,6 +68,7 @@ struct replica {
     size_t effects_count;
     size_t effects_capacity; /* A power of two, or 0. */
     bool holding;            /* A PERSIST_VOTE is outstanding. */
+    uint64_t holding_since_ms;
     /* The entries of the current event. `incoming` has the payloads and checksums of the core's
      * entries, at the same positions. */
     const struct raft_entry *incoming_raw;
@@ -98,6 +99,12 @@ void replica_push_vote(struct replica *replica);
 void replica_drop_effects(struct replica *replica);
 /* Turns the core's update into effects. */
 void replica_take_update(struct replica *replica, const struct raft_update *update);
+
+/* Call it after a request of the leader. Sets when this follower asks for votes if no more come. */
+void replica_await_turn(struct replica *replica);
+/* Makes the new round longer than the one that has just failed (0: none). A round takes four
+ * syncs in a row, so on slow disks the votes would always come too late. */
+void replica_prolong_round(struct replica *replica, unsigned failed_ms);
 
 /* Records a message from this member. `answers`: it answers this leader's entries. */
 void replica_note_contact(struct replica *replica, uint64_t id, bool answers);

@@ -56,6 +56,7 @@ bool replica_next_effect(struct replica *replica, struct replica_effect *ret)
     replica->effects_start = (replica->effects_start + 1) & (replica->effects_capacity - 1);
     replica->effects_count--;
     replica->holding = ret->type == REPLICA_PERSIST_VOTE;
+    replica->holding_since_ms = replica->now_ms;
     return true;
 }
 

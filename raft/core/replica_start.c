@@ -102,9 +102,7 @@ int replica_new(const struct replica_options *options, const struct replica_star
         free(replica);
         return error_set(error, ERR_NO_MEMORY, "start the Raft core: %s", raft_strerror(rc));
     }
-    /* With a tracer the core formats a text for every event. */
-    replica->raft.tracer = NULL;
-    replica->raft.now = start->now_ms;
+    guard_prepare(&replica->raft, start->now_ms);
     raft_seed(&replica->raft, options->seed);
     raft_set_election_timeout(&replica->raft, options->election_timeout_ms);
     raft_set_heartbeat_timeout(&replica->raft, options->heartbeat_ms);

@@ -127,7 +127,7 @@ static void begin_next(struct disk *disk)
     ending->event.run = on_ending;
     ending->disk = disk;
     ending->boot = disk->node->boot;
-    timeline_add(&world->timeline, &ending->event, from + delay);
+    timeline_add(&world->timeline, &ending->event, from + delay + disk->extra_ms);
 }
 
 static void end_oldest(struct disk *disk)

@@ -57,6 +57,7 @@ struct disk {
     struct write **queue_end;
     uint64_t busy_until_ms;
     uint64_t stalled_until_ms;
+    uint64_t extra_ms; /* Each write takes so much longer. */
     bool slow;
     bool failing;
     struct journal journal;

@@ -132,8 +132,10 @@ static void heal_network(struct world *world)
 {
     trace(world, TRACE_HEAL, 0, 0, 0, 0);
     for (unsigned a = 0; a < NODES_MAX; a++)
-        for (unsigned b = 0; b < NODES_MAX; b++)
+        for (unsigned b = 0; b < NODES_MAX; b++) {
             world->network.cut[a][b] = false;
+            world->network.pass[a][b] = PASS_ALL;
+        }
 }
 
 static void on_heal(struct event *event)
@@ -143,10 +145,16 @@ static void on_heal(struct event *event)
     free(event);
 }
 
-static void cut(struct world *world, unsigned from, unsigned to)
+enum cut_kind { CUT_SILENT, CUT_CLOSING, CUT_ENTRIES };
+
+static void cut(struct world *world, unsigned from, unsigned to, enum cut_kind kind)
 {
-    world->network.cut[from][to] = true;
-    trace(world, TRACE_CUT, from + 1, to + 1, 1, 0);
+    if (kind == CUT_ENTRIES)
+        world->network.pass[from][to] = PASS_NO_ENTRIES;
+    else
+        world->network.cut[from][to] = true;
+    world->network.closed[from][to] = kind == CUT_CLOSING;
+    trace(world, TRACE_CUT, from + 1, to + 1, 1 + kind, 0);
 }
 
 /* Separates two sides, one link or one node, in one direction or both. */
@@ -158,17 +166,23 @@ static void partition(struct world *world)
     bool one_way = dice_chance(dice, 400);
     bool one_link = dice_chance(dice, 300);
     unsigned other = any_node(world)->number;
+    static const enum cut_kind kinds[] = {CUT_SILENT,  CUT_SILENT,  CUT_SILENT,
+                                          CUT_CLOSING, CUT_CLOSING, CUT_ENTRIES};
+    enum cut_kind kind = kinds[dice_below(dice, sizeof kinds / sizeof *kinds)];
     for (unsigned a = 0; a < world->count; a++)
         for (unsigned b = 0; b < world->count; b++) {
             bool out = (side >> a & 1u) != 0 && (side >> b & 1u) == 0;
             if (one_link)
                 out = out && b == other;
             if (out)
-                cut(world, a, b);
+                cut(world, a, b, kind);
             if (out && !one_way)
-                cut(world, b, a);
+                cut(world, b, a, kind);
         }
+    if (kind == CUT_CLOSING)
+        network_announce_close(world);
     world->result->totals.partitions++;
+    world->result->totals.closing += kind == CUT_CLOSING;
     world->result->totals.one_way += one_way;
     struct fault *fault = memory_new_zeroed(1, sizeof *fault);
     fault->event.run = on_heal;

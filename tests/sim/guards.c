@@ -1,10 +1,10 @@
-/* The rules of raft/guard, each of which can be switched off.
+/* The rules of raft/guard and of elections, each of which can be switched off.
  *
  * The linker redirects every call of a guard here (--wrap), so the code under test needs no hooks.
  * Without its mutant, each wrapper calls the real rule. */
 #include "mutants.h"
 
-#include "raft/core/guard.h"
+#include "raft/core/replica_core.h"
 
 bool __real_guard_is_stale(uint64_t current_term, const struct raft_message *message);
 bool __wrap_guard_is_stale(uint64_t current_term, const struct raft_message *message);
@@ -118,4 +118,27 @@ uint64_t __wrap_guard_writes_end(struct guard_writes *writes, uint64_t generatio
     uint64_t last = writes->items[0].last_index;
     uint64_t durable = __real_guard_writes_end(writes, generation);
     return mutant_now == MUTANT_B14 ? last : durable;
+}
+
+void __real_replica_await_turn(struct replica *replica);
+void __wrap_replica_await_turn(struct replica *replica);
+void __wrap_replica_await_turn(struct replica *replica)
+{
+    if (mutant_now != MUTANT_RANDOM_TURNS)
+        __real_replica_await_turn(replica);
+}
+
+void __real_replica_prolong_round(struct replica *replica, unsigned failed_ms);
+void __wrap_replica_prolong_round(struct replica *replica, unsigned failed_ms);
+void __wrap_replica_prolong_round(struct replica *replica, unsigned failed_ms)
+{
+    __real_replica_prolong_round(replica, mutant_now == MUTANT_SHORT_ROUNDS ? 0 : failed_ms);
+}
+
+void __real_guard_discount_wait(struct raft *raft, uint64_t since_ms, uint64_t now_ms);
+void __wrap_guard_discount_wait(struct raft *raft, uint64_t since_ms, uint64_t now_ms);
+void __wrap_guard_discount_wait(struct raft *raft, uint64_t since_ms, uint64_t now_ms)
+{
+    if (mutant_now != MUTANT_WRITING_COUNTS)
+        __real_guard_discount_wait(raft, since_ms, now_ms);
 }

@@ -314,6 +314,39 @@ static struct node *find_receiver(const struct node *from, uint64_t raft_id)
                : NULL;
 }
 
+enum replica_path network_path(void *from, uint64_t raft_id)
+{
+    const struct node *node = from;
+    const struct network *network = &node->world->network;
+    const struct node *to = find_receiver(node, raft_id);
+    if (to == NULL || !to->up)
+        return REPLICA_PATH_CLOSED;
+    unsigned a = node->number;
+    unsigned b = to->number;
+    if (network->cut[a][b] && network->closed[a][b])
+        return REPLICA_PATH_CLOSED;
+    if (network->cut[a][b] || network->cut[b][a] ||
+        to->paused_until_ms > node->world->timeline.now_ms)
+        return REPLICA_PATH_ABSENT;
+    return network->pass[a][b] == PASS_NO_ENTRIES ? REPLICA_PATH_BLOCKED : REPLICA_PATH_OPEN;
+}
+
+static void on_close(struct event *event)
+{
+    free(event); /* The node's turn follows. */
+}
+
+void network_announce_close(struct world *world)
+{
+    for (unsigned i = 0; i < world->count; i++) {
+        if (!world->nodes[i].up)
+            continue;
+        struct event *event = memory_new_zeroed(1, sizeof *event);
+        event->run = on_close;
+        node_schedule(&world->nodes[i], event, 1);
+    }
+}
+
 static uint64_t index_in(const struct raft_message *message)
 {
     switch (message->type) {

@@ -4,7 +4,7 @@
 #define POSTOFFICE_TESTS_SIM_NETWORK_H
 
 #include "raft/cluster/bootstrap.h"
-#include "raft/core/frame.h"
+#include "raft/core/replica.h"
 
 struct node;
 struct world;
@@ -14,12 +14,13 @@ enum {
     NODES_MAX,       /* One more has a mistyped id. */
 };
 
-/* Which Raft messages get through. For scripts. */
+/* Which Raft messages get through. */
 enum pass { PASS_ALL, PASS_VOTES, PASS_NO_ENTRIES };
 
 struct network {
     bool cut[NODES_MAX][NODES_MAX];       /* [from][to] */
     enum pass pass[NODES_MAX][NODES_MAX]; /* [from][to] */
+    bool closed[NODES_MAX][NODES_MAX];    /* The cut has closed the sender's connection. */
     bool no_copies;                       /* Snapshots do not get through. */
     bool silent;                          /* Senders do not notice losses. */
     uint64_t loss;                        /* Per thousand. */
@@ -32,6 +33,10 @@ struct network {
  * sender's configuration, and reaches only that incarnation. */
 void network_send(struct node *from, const struct raft_message *message,
                   const struct frame_stamp *stamp);
+/* Returns the path from a node to a member, for replica_watch_paths(). */
+enum replica_path network_path(void *from, uint64_t raft_id);
+/* Wakes all processes, since a connection has closed. */
+void network_announce_close(struct world *world);
 /* Reads entries from disk for the members that lack them. */
 void network_read(struct node *from);
 void network_send_bootstrap(struct node *from, unsigned to,

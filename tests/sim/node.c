@@ -172,6 +172,28 @@ static bool hand_over_one(struct node *node)
     return true;
 }
 
+static enum replica_path path_to(void *node, uint64_t raft_id)
+{
+    enum replica_path path = network_path(node, raft_id);
+    if ((mutant_now == MUTANT_CLOSE_UNSEEN && path == REPLICA_PATH_CLOSED) ||
+        (mutant_now == MUTANT_BLOCKED_STAYS && path == REPLICA_PATH_BLOCKED))
+        return REPLICA_PATH_OPEN;
+    return path;
+}
+
+static void watch_paths(struct node *node)
+{
+    struct replica *replica = node->replica;
+    node->world->result->totals.resigned +=
+        replica_watch_paths(replica, node_clock_ms(node), path_to, node);
+    struct replica_status status = replica_status(replica);
+    if (mutant_now == MUTANT_HURRY_PAST_PROMISE && status.state == RAFT_FOLLOWER &&
+        status.leader_id != 0 && network_path(node, status.leader_id) == REPLICA_PATH_CLOSED) {
+        replica->promise_until_ms = 0;
+        guard_set_election_wait(&replica->raft, node->id * HEARTBEAT_MS);
+    }
+}
+
 void node_turn(struct node *node)
 {
     struct error error = {0};
@@ -182,6 +204,7 @@ void node_turn(struct node *node)
         ;
     replica_allow_changes(node->replica,
                           catalog_identity(node->catalog)->level >= FEATURE_LEVEL_KNOWN);
+    watch_paths(node);
     node_announce(node);
     node_transfer_step(node);
     leadership_run(node->leadership, node_wall_ms(node));
@@ -487,6 +510,7 @@ void node_crash(struct node *node)
     trace(node->world, TRACE_CRASH, node->id, node->disk.durable.last, node->disk.term, 0);
     oracle_crashed(node);
     node->up = false;
+    network_announce_close(node->world);
     pullers_crash(node);
     leadership_free(node->leadership);
     proposer_free(node->proposer);

@@ -1,6 +1,6 @@
 /* Fixed schedules for rules that random faults hardly ever test. Each starts in a calm world and
  * does just what its rule is for. With the rule, each passes. */
-#include "sim.h"
+#include "scripts.h"
 
 #include "base/memory.h"
 #include "faults.h"
@@ -18,12 +18,12 @@ enum { CALM_MS = 2500 };
 
 /* ---- Helpers ---- */
 
-static void run_for(struct world *world, uint64_t ms)
+void run_for(struct world *world, uint64_t ms)
 {
     world_run_until(world, world->timeline.now_ms + ms);
 }
 
-static struct node *leader_of(struct world *world)
+struct node *leader_of(struct world *world)
 {
     struct node *leader = NULL;
     for (unsigned i = 0; i < world->count; i++) {
@@ -35,8 +35,7 @@ static struct node *leader_of(struct world *world)
     return leader;
 }
 
-/* Returns the first or the second follower. */
-static struct node *follower_of(struct world *world, unsigned number)
+struct node *follower_of(struct world *world, unsigned number)
 {
     struct node *leader = leader_of(world);
     for (unsigned i = 0; i < world->count; i++)
@@ -51,7 +50,7 @@ static void cut(struct world *world, const struct node *from, const struct node 
     trace(world, TRACE_CUT, from->id, to->id, is_cut, 0);
 }
 
-static void cut_both(struct world *world, const struct node *a, const struct node *b, bool is_cut)
+void cut_both(struct world *world, const struct node *a, const struct node *b, bool is_cut)
 {
     cut(world, a, b, is_cut);
     cut(world, b, a, is_cut);
@@ -651,6 +650,12 @@ static void act_long_outage(struct world *world)
 /* Each with its number of nodes, and whether members change. */
 #define SCRIPTS(X)                                                                                 \
     X(long_outage, 3, false)                                                                       \
+    X(dead_leader, 3 + options->seed % 3, false)                                                   \
+    X(closed_leader, 3 + options->seed % 3, false)                                                 \
+    X(silent_leader, 3 + options->seed % 3, false)                                                 \
+    X(blocked_leader, 3 + options->seed % 3, false)                                                \
+    X(slow_votes, 3 + options->seed % 3, false)                                                    \
+    X(lonely_candidate, 3, false)                                                                  \
     X(promise, 3, false)                                                                           \
     X(old_term, 3, false)                                                                          \
     X(low_match, 3, false)                                                                         \
@@ -673,7 +678,7 @@ static void act_long_outage(struct world *world)
 #define X(name, nodes, members_change)                                                             \
     static void run_##name(const struct sim_options *options, struct sim_result *ret)              \
     {                                                                                              \
-        run_script(options, ret, act_##name, nodes, members_change);                               \
+        run_script(options, ret, act_##name, (unsigned)(nodes), members_change);                   \
     }
 SCRIPTS(X)
 #undef X

@@ -36,6 +36,8 @@ struct sim_options {
     X(suspended, "of these with a clock that stops")                                               \
     X(partitions, "partitions")                                                                    \
     X(one_way, "of these one-way")                                                                 \
+    X(closing, "of these that close connections")                                                  \
+    X(resigned, "leaders whose entries reached no majority")                                       \
     X(stalls, "disks stalled or slow")                                                             \
     X(failures, "disks failed")                                                                    \
     X(handovers, "handovers begun")                                                                \

@@ -126,6 +126,7 @@ void world_heal(struct world *world)
     for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
         node->disk.slow = false;
+        node->disk.extra_ms = 0;
         node->disk.journal.space = SPACE_PLENTY;
         node->disk.stalled_until_ms = 0;
         /* The events of a paused process wait until the pause is over. */
