@@ -107,4 +107,8 @@ void request_close(struct request *request);
 /* Logs and counts the request. Status 0 means that its client has gone. */
 void request_answered(struct request *request, int status);
 
+/* Returns whether this is a batch's answer, and a line contains this JSON. Its status is 200 even if
+ * lines fail. A client's text cannot match, because its quotes are escaped. */
+bool answer_has_in_line(const char *type, struct slice body, const char *json);
+
 #endif
