@@ -44,8 +44,9 @@ struct writer_waiter {
         struct writer_waiter *waiter); /* Called on any thread, possibly inside writer_wait(). */
 };
 
-/* Starts the thread. Calls `wake` on it when writer_take_done() has new results, or the writer has
- * failed. Borrows the store until writer_stop(); measures free space at `directory`. */
+/* Starts the thread. Calls `wake` on it when writer_take_done() has new results, the durable
+ * index has risen, or the writer has failed.
+ * Borrows the store until writer_stop(); measures free space at `directory`. */
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
