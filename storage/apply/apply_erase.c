@@ -30,6 +30,8 @@ static int remove_scheduled(struct store *store, struct topic_state *topic, uint
                             uint64_t id, struct error *error)
 {
     uint64_t bytes = 0;
+    if (id > atomic_load(&store->erased_upto))
+        atomic_store(&store->erased_upto, id);
     int rc = messages_remove(store, &id, 1, &bytes, error);
     if (rc == 0)
         rc = schedule_remove(store, topic, due_ms, id, bytes, error);
