@@ -95,6 +95,7 @@ static void test_targets(void **state)
     expect_target("orders", "", "orders");
     expect_target("projects/shop/topics/a+b%c~d", "shop", "a+b%c~d");
     expect_target("projects/example.com:shop/topics/orders", "example.com:shop", "orders");
+    expect_target("goo", "", "goo");
     expect_target("ab", NULL, NULL);
     expect_target("1orders", NULL, NULL);
     expect_target("google-orders", NULL, NULL);
