@@ -1,5 +1,6 @@
 /* What a link tells its centre besides the messages, and what it learns from the answers
  * (storage/model/link_mark.h). Nothing of it is in the log: the centre tells the next leader again.
+ * That leader takes what the centre has acknowledged from the link's stored outcomes.
  *
  * A link has one request under way. A *beat* is one without lines. An idle link sends beats so that
  * the centre knows that the site lives; scheduler_links.c says how often. In an outage, and after a

@@ -55,6 +55,8 @@ struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view, uint64_t 
 {
     struct pipeline_view mistaken = *view;
     mistaken.publisher.options = mistake(&view->publisher.options);
+    if (mutant_now == MUTANT_LINK_MISSES_LOSS)
+        mistaken.acknowledged = 0;
     return __real_pipeline_new(&mistaken, seed);
 }
 

@@ -1,45 +1,14 @@
 /* Does the work of src/targets/link_target.c, without I/O. */
-#include "link.h"
+#include "link_internal.h"
 
 #include "base/memory.h"
 #include "faults.h"
 #include "members.h"
 #include "trace.h"
-#include "world.h"
 
 #include <stdlib.h>
 
 enum { TIMEOUT_MS = 1000, LATE_MS_MOST = 4000, POISON = 17 };
-
-/* Lives as long as the run. */
-struct request {
-    uint32_t number;
-    struct node *sender;
-    uint64_t boot;
-    struct delivery_send sends[CHUNK_MAX];
-    uint32_t count;
-    bool has_lines;
-    struct link_head head;
-    struct encoder body;
-    uint64_t index; /* The last entry that its sender had applied. */
-    uint64_t started_ms;
-    bool was_undecided[CHUNK_MAX];
-    bool was_doubtful[CHUNK_MAX];
-    bool refused[CHUNK_MAX];
-    bool ended;
-};
-
-struct link {
-    struct world site;
-    struct world centre;
-    struct request **requests;
-    size_t count;
-    size_t capacity;
-    struct request *filling;
-    /* What the centre has stored, by publisher and position: a bit for each replay, from 0. */
-    uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
-    uint64_t last[PUBLISHERS_MAX + 1]; /* The highest position that came in order. */
-};
 
 /* A request or its answer, on the line. */
 struct packet {
@@ -65,9 +34,14 @@ bool link_is_publisher(const struct world *world, uint32_t id)
     return world->options.link != NULL && (id == 2 || id == 3 || id == 4 || id == 6);
 }
 
-static const char *topic_of(const struct request *request)
+bool link_has_lost(const struct world *centre)
 {
-    return request->head.publisher_id <= 3 ? "t1" : "t2";
+    return centre->options.link != NULL && centre->options.link->has_lost;
+}
+
+const char *link_topic_of(uint32_t publisher_id)
+{
+    return publisher_id <= 3 ? "t1" : "t2";
 }
 
 /* ---- At the site: answers ---- */
@@ -77,13 +51,15 @@ static struct track *track_of(struct link *link, const struct delivery_send *sen
     return &link->site.ledger->tracks[send->publisher_id][send->shared->position];
 }
 
-static void check_stored(struct link *link, const struct delivery_send *send)
+static void check_stored(struct link *link, const struct request *request,
+                         const struct delivery_send *send)
 {
     uint64_t position = send->shared->position;
     if ((link->stored[send->publisher_id][position] >> send->replay_id & 1) == 0)
         oracle_violate(&link->site, "link %u: position %lu is acknowledged, and not stored",
                        send->publisher_id, (unsigned long)position);
     track_of(link, send)->reached++;
+    link->sent_index[send->publisher_id][position] = request->index;
 }
 
 static void report(struct link *link, struct request *request, struct target_result result)
@@ -102,7 +78,7 @@ static void report(struct link *link, struct request *request, struct target_res
         if (is_ok && request->refused[i])
             continue;
         if (is_ok && request->has_lines)
-            check_stored(link, &request->sends[i]);
+            check_stored(link, request, &request->sends[i]);
         result.token = request->sends[i].token;
         result.rest = --taken;
         leadership_report(node->leadership, &result, node_wall_ms(node));
@@ -168,8 +144,9 @@ static void on_arrival(struct event *event)
     struct link_line lines[CHUNK_MAX];
     struct link_line line;
     struct slice body = encoder_slice(&request->body);
-    struct link_arrival arrival = {
-        .lines = lines, .topic = slice_text(topic_of(request)), .site = slice_text("site")};
+    struct link_arrival arrival = {.lines = lines,
+                                   .topic = slice_text(link_topic_of(request->head.publisher_id)),
+                                   .site = slice_text("site")};
     free(event);
     int rc = link_head_next(&body, &arrival.head);
     for (uint32_t i = 0; rc == 0 && (rc = link_line_next(&body, &line)) == 0; i++)
@@ -228,6 +205,7 @@ static void on_stored(struct world *centre, const struct command *command)
         command_messages_decode(command->body, &count, &records) != 0)
         abort(); /* The store has decoded both. */
     const struct request *request = link->requests[mark.beat_seconds - 1];
+    encoder_u32(&link->taken, request->number);
     for (uint32_t i = 0; message_next(&records, &message) == 0; i++) {
         if (!message_provenance(&message, &provenance))
             provenance.id = 0;
@@ -244,16 +222,20 @@ static void on_stored(struct world *centre, const struct command *command)
 
 /* ---- At the site: requests ---- */
 
+void link_carry(struct link *link, struct request *request, uint64_t ms)
+{
+    struct timeline *timeline = &link->centre.timeline;
+    timeline_add(timeline, &packet_new(link, request, on_line_end)->event, timeline->now_ms + ms);
+}
+
 static void put_on_line(struct link *link, struct request *request)
 {
     struct dice *dice = &link->site.dice;
-    struct timeline *timeline = &link->centre.timeline;
     bool is_rough = !link->site.quiet;
     unsigned copies = !is_rough ? 1 : dice_chance(dice, 40) ? 0 : dice_chance(dice, 150) ? 2 : 1;
     while (copies-- > 0) {
         uint64_t most_ms = is_rough && dice_chance(dice, 100) ? LATE_MS_MOST : 30;
-        timeline_add(timeline, &packet_new(link, request, on_line_end)->event,
-                     timeline->now_ms + dice_between(dice, 2, most_ms));
+        link_carry(link, request, dice_between(dice, 2, most_ms));
     }
 }
 
@@ -348,7 +330,7 @@ void link_send(struct node *node, const struct delivery_send *send)
 /* ---- The run ---- */
 
 /* Nothing crosses the line in less than two milliseconds. */
-static void run_both(struct link *link, uint64_t ms)
+void link_run_both(struct link *link, uint64_t ms)
 {
     for (; ms > 0 && !world_is_red(&link->site); ms--) {
         world_run_until(&link->site, link->site.timeline.now_ms + 1);
@@ -356,7 +338,7 @@ static void run_both(struct link *link, uint64_t ms)
     }
 }
 
-static void settle_both(struct link *link)
+void link_settle_both(struct link *link)
 {
     enum { STEP_MS = 250, SETTLE_MS = 120000 };
     char text[200] = "";
@@ -366,7 +348,7 @@ static void settle_both(struct link *link)
          ms += STEP_MS) {
         if (ms >= SETTLE_MS)
             oracle_gave_up(&link->site, text);
-        run_both(link, STEP_MS);
+        link_run_both(link, STEP_MS);
     }
 }
 
@@ -388,12 +370,16 @@ void link_run(const struct sim_options *options, struct sim_result *ret)
         faults_start(worlds[i]);
         members_start(worlds[i]);
     }
-    run_both(link, dice_between(&link->site.dice, 8000, 20000));
+    link_run_both(link, dice_between(&link->site.dice, 8000, 20000));
     for (unsigned i = 0; i < 2 && !world_is_red(worlds[i]); i++)
         world_heal(worlds[i]);
-    settle_both(link);
-    for (unsigned i = 0; i < 2 && !world_is_red(worlds[i]); i++)
-        oracle_end(worlds[i]);
+    link_settle_both(link);
+    if (!world_is_red(&link->centre))
+        oracle_end(&link->centre);
+    if (!world_is_red(&link->site))
+        link_lose(link);
+    if (!world_is_red(&link->site))
+        oracle_end(&link->site);
     world_close(&link->site);
     world_close(&link->centre);
     for (size_t r = 0; r < link->count; r++) {
@@ -402,6 +388,7 @@ void link_run(const struct sim_options *options, struct sim_result *ret)
         encoder_close(&link->requests[r]->body);
         free(link->requests[r]);
     }
+    encoder_close(&link->taken);
     free(link->requests);
     free(link);
 }

@@ -5,7 +5,9 @@
  *   - a message counts as delivered only if the centre has stored it, and once for each replay;
  *   - no message is stored twice without the mark of a possible duplicate;
  *   - it is stored twice, or after a later one, only if it was retried or replayed, or its site has
- *     insisted. */
+ *     insisted.
+ *
+ * At the end the centre loses messages: link_loss.c. */
 #ifndef POSTOFFICE_TESTS_SIM_LINK_H
 #define POSTOFFICE_TESTS_SIM_LINK_H
 
@@ -22,6 +24,8 @@ sim_script link_both_ways_run; /* link_both_ways.c */
 
 /* Returns whether the publisher with this id is a link. */
 bool link_is_publisher(const struct world *world, uint32_t id);
+/* Returns whether the centre was set back or reinstalled. */
+bool link_has_lost(const struct world *centre);
 /* Takes a message of a request from a node of the site. */
 void link_send(struct node *node, const struct delivery_send *send);
 

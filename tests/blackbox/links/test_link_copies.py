@@ -267,3 +267,63 @@ def test_a_quiet_topic_that_replays_all_tells_of_no_loss(shop, line, restorer):
     assert links(restored, SALES)[0]["loss_at"] is None
     told = run_program("link", "list", "--troubled", f"--url={restored.url}")
     assert "no link is silent" in told.stdout + told.stderr
+
+
+def recreate_topic(centre):
+    assert centre.delete(f"/api/topics/{SALES}?force=true").status == 204
+    centre.topic(SALES)
+
+
+@pytest.mark.parametrize("loss", ["snapshot", "topic"])
+def test_a_restarted_shop_replays_a_loss_but_nothing_erased_or_discarded(
+    shop, centre, tmp_path, loss
+):
+    made = link(shop, centre.url, SALES, **QUICK)
+    sell(shop, made, 1)
+    assert centre.stop() == 0
+    copy_disk(centre.directory, tmp_path / "snapshot")
+    assert shop.post(f"/api/publishers/{made}/pause").status == 200
+    _, discarded, _, erased = shop.publish_many([2, 3, 4, 5], SALES)
+    wait_until(lambda: shop.post(f"/api/messages/{discarded}/discard").status == 200, "discarded")
+    centre.start()
+    assert shop.post(f"/api/publishers/{made}/resume").status == 200
+    shop.wait_backlog(made)
+    assert shop.delete(f"/api/messages/{erased}").status == 200
+    shop.kill()
+    if loss == "snapshot":
+        assert centre.stop() == 0
+        copy_disk(tmp_path / "snapshot", centre.directory)
+        centre.start()
+    else:
+        recreate_topic(centre)
+    shop.start()
+    wait_until(lambda: [4] in stored(centre, SALES), "the shop has replayed")
+    sell(shop, made, 6)
+    assert stored(centre, SALES) == [1 if loss == "snapshot" else [1], [2], [4], 6]
+
+
+@pytest.mark.parametrize("change", ["nothing", "url", "restore", "emptied", "expired"])
+def test_a_restarted_shop_replays_nothing_without_a_loss(shop, centre, new_node, tmp_path, change):
+    made = link(shop, centre.url, SALES, **QUICK)
+    sell(shop, made, 1)
+    if change == "url":
+        centre = with_topic(new_node())
+        target = {"target": f"{centre.url}/api/topics/{SALES}"}
+        assert shop.request("PATCH", f"/api/publishers/{made}", target).status == 200
+    elif change == "emptied":  # The two ways of docs/sites.md.
+        assert shop.delete(f"/api/publishers/{made}").status == 204
+        recreate_topic(centre)
+        made = link(shop, centre.url, SALES, from_now=True, **QUICK)
+    elif change == "expired":
+        centre.request("PATCH", f"/api/topics/{SALES}", {"retention_seconds": 1})
+        wait_until(lambda: not stored(centre, SALES), "it has expired")
+        centre.request("PATCH", f"/api/topics/{SALES}", {"retention_seconds": 3600})
+    backup(shop, tmp_path / "backup")
+    assert shop.stop() == 0
+    if change == "restore":
+        shop = new_node(start=False)
+        restore(tmp_path / "backup", shop, "--deliver")
+    sell(shop.start(), made, 2)
+    sell(shop, made, 3)
+    assert shop.get("/api/replays").json()["data"] == []
+    assert stored(centre, SALES) == [1] * (change in ("nothing", "restore")) + [2, 3]

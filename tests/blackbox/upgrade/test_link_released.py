@@ -113,3 +113,13 @@ def test_a_site_replays_for_a_centre_from_a_released_backup(pair, new_node, tmp_
     line.centre = restored
     wait_until(lambda: stored(restored, "orders") == ["kept", ["lost"]], "the site has replayed it")
     assert origins(restored) == origins(centre)
+
+
+def test_a_site_that_is_upgraded_notices_the_loss_of_a_released_centre(pair, new_node, version):
+    site, _, line, _ = pair(OLD, OLD)
+    site.wait_state(site.publish("lost")["id"], "delivered")
+    assert site.stop() == 0
+    line.centre = run(new_node(start=False), OLD, version)
+    line.centre.topic()
+    run(site, BINARY)
+    wait_until(lambda: stored(line.centre, "orders") == [["lost"]], "the site has replayed it")

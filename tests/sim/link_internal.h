@@ -1,0 +1,52 @@
+/* link_internal.h - what link.c and link_loss.c share. */
+#ifndef POSTOFFICE_TESTS_SIM_LINK_INTERNAL_H
+#define POSTOFFICE_TESTS_SIM_LINK_INTERNAL_H
+
+#include "link.h"
+#include "world.h"
+
+/* Lives as long as the run. */
+struct request {
+    uint32_t number;
+    struct node *sender;
+    uint64_t boot;
+    struct delivery_send sends[CHUNK_MAX];
+    uint32_t count;
+    bool has_lines;
+    struct link_head head;
+    struct encoder body;
+    uint64_t index; /* The last entry that its sender had applied. */
+    uint64_t started_ms;
+    bool was_undecided[CHUNK_MAX];
+    bool was_doubtful[CHUNK_MAX];
+    bool refused[CHUNK_MAX];
+    bool ended;
+};
+
+struct link {
+    struct world site;
+    struct world centre;
+    struct request **requests;
+    size_t count;
+    size_t capacity;
+    struct request *filling;
+    /* What the centre has stored, by publisher and position: a bit for each replay, from 0. */
+    uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
+    uint64_t last[PUBLISHERS_MAX + 1]; /* The highest position that came in order. */
+    /* The entry that its sender had applied, for the last request that has delivered a position. */
+    uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
+    struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
+    bool has_lost;
+};
+
+/* Returns the name of the centre's topic for a link. */
+const char *link_topic_of(uint32_t publisher_id);
+/* Lets a copy of the request reach the centre after this time. */
+void link_carry(struct link *link, struct request *request, uint64_t ms);
+void link_run_both(struct link *link, uint64_t ms);
+void link_settle_both(struct link *link);
+
+/* Makes a settled centre lose messages, and checks what the site sends it. */
+void link_lose(struct link *link);
+
+#endif
