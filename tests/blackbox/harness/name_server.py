@@ -65,7 +65,7 @@ class NameServer:
         self.slow = {}  # {name: seconds} for each answer.
         self.lost = ()  # Names that end in one of these are not answered.
         self.aliases = {}  # {name: (canonical name, TTL)}
-        self.with_cookie = ()  # The names whose answers have one.
+        self.with_cookie = ()  # Answers for names that end in one of these have a cookie.
         self.denying_aaaa = ()  # These names do not exist when AAAA is asked for (RFC 4074).
         self.asked = []  # Names, in the order of their questions.
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -150,7 +150,7 @@ class NameServer:
         flags = 0x8180 if found is not None else 0x8183  # NXDOMAIN
         if name.endswith(tuple(self.failing)):
             flags, records = 0x8182, []  # SERVFAIL
-        cookie = _cookie_for(question[at + 5 :]) if name in self.with_cookie else b""
+        cookie = _cookie_for(question[at + 5 :]) if name.endswith(self.with_cookie) else b""
         head = question[:2] + struct.pack(">HHHHH", flags, 1, len(records), 0, bool(cookie))
         return head + question[12 : at + 5] + b"".join(records) + cookie
 

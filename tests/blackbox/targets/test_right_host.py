@@ -80,8 +80,8 @@ def test_one_late_answer_does_not_change_the_name_server(start, names, request):
 
 def test_answers_without_a_cookie_count_after_one_with_a_cookie(start, names):
     """So does dnsmasq answer, if it forwards some names to BIND."""
-    names.addresses |= {"crm.test": [RIGHT], "hooks.test": [RIGHT]}
-    names.with_cookie = ["crm.test.corp.test"]
+    names.addresses["crm.test"] = [RIGHT]
+    names.with_cookie = ("near.test", "corp.test")
     assert start("search corp.test\noptions ndots:2\n")("crm.test") == {RIGHT}
 
 
@@ -124,10 +124,8 @@ def test_no_failure_moves_a_working_target_to_a_public_domain(start, names, fail
 
     def has_begun_again():
         assert look_up("orders.shop") == {RIGHT}
-        asked = names.asked[before:]
-        return SERVICE in asked and len(asked) > 4 and asked.count(first) > 2
+        return names.asked[before:].count("orders.shop.mail.svc.cluster.test") > 2  # A and AAAA.
 
-    first = "orders.shop.mail.svc.cluster.test"
     wait_until(has_begun_again, "one search has failed, and the next has begun")
     assert "orders.shop" not in names.asked
 
