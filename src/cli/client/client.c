@@ -55,6 +55,7 @@ struct client {
     bool any_body;
     bool is_raw;
     bool has_timeout;
+    bool (*is_cancelled)(void); /* NULL: never. */
     struct curl_slist *headers; /* The headers of the request in flight. */
 };
 
@@ -239,6 +240,25 @@ void client_set_timeout(struct client *client, long timeout_ms)
 {
     curl_easy_setopt(client->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
     client->has_timeout = true;
+}
+
+static int on_progress(void *argument, curl_off_t to_receive, curl_off_t received,
+                       curl_off_t to_send, curl_off_t sent)
+{
+    const struct client *client = argument;
+    (void)to_receive;
+    (void)received;
+    (void)to_send;
+    (void)sent;
+    return client->is_cancelled();
+}
+
+void client_set_cancel(struct client *client, bool (*is_cancelled)(void))
+{
+    client->is_cancelled = is_cancelled;
+    curl_easy_setopt(client->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(client->easy, CURLOPT_XFERINFODATA, client);
+    curl_easy_setopt(client->easy, CURLOPT_NOPROGRESS, 0L);
 }
 
 const char *client_url(const struct client *client)
@@ -471,7 +491,9 @@ bool client_tries_next(struct client *client, const struct answer *answer)
         answer->failure != CLIENT_ANSWERED || (answer->status >= 502 && answer->status <= 504);
     if ((not_done || unknown) && preferred == client->asked)
         preferred = (preferred + 1) % client->node_count;
-    if ((not_done || (unknown && client->repeatable)) && ++client->failures < client->node_count)
+    bool is_cancelled = client->is_cancelled != NULL && client->is_cancelled();
+    if (!is_cancelled && (not_done || (unknown && client->repeatable)) &&
+        ++client->failures < client->node_count)
         return true;
     client->failures = 0;
     return false;

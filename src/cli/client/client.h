@@ -20,6 +20,8 @@ struct client *client_new(const struct invocation *invocation);
 void client_free(struct client *client); /* NULL is fine. */
 /* Limits the whole time of requests. Otherwise they end only if no byte moves for a minute. */
 void client_set_timeout(struct client *client, long timeout_ms);
+/* Gives up requests once `is_cancelled` returns true. It is called at least once a second. */
+void client_set_cancel(struct client *client, bool (*is_cancelled)(void));
 /* Returns the URL of the node that was asked last, without its credentials, for messages. */
 const char *client_url(const struct client *client);
 /* Returns whether --url lists several nodes. */

@@ -1,11 +1,14 @@
 #include "lines.h"
 
+#include "interrupt.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <unistd.h>
 
 enum {
     CHUNK_BYTES = 64 * 1024,
+    POLL_MS = 1000, /* A signal just before a poll does not end it. */
 };
 
 /* Removes the returned lines from the buffer. */
@@ -23,8 +26,9 @@ static void compact(struct lines *lines)
 static enum line_kind fill(struct lines *lines, bool wait)
 {
     struct pollfd source = {.fd = lines->fd, .events = POLLIN};
-    if (!wait && poll(&source, 1, 0) == 0)
-        return LINE_NONE_YET;
+    int ready = poll(&source, 1, wait ? POLL_MS : 0);
+    if (ready == 0 || (ready < 0 && errno == EINTR))
+        return wait && !interrupt_is_pending() ? LINE_TAKEN : LINE_NONE_YET;
     compact(lines);
     uint8_t *to = encoder_extend(&lines->buffer, CHUNK_BYTES);
     ssize_t length = read(lines->fd, to, CHUNK_BYTES);

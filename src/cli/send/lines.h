@@ -23,7 +23,7 @@ enum { LINE_BYTES_MAX = 32 * 1024 * 1024 };
 enum line_kind {
     LINE_TAKEN,    /* A line without its line feed, valid until the next call. */
     LINE_TOO_LONG, /* Only the beginning of the line is returned. */
-    LINE_NONE_YET, /* No line is ready, and `wait` is false. */
+    LINE_NONE_YET, /* No line is ready, and `wait` is false or a signal has come. */
     LINE_END,
     LINE_FAILED, /* errno has the reason. */
 };
