@@ -18,6 +18,7 @@ test('a nearly full topic says so, and can be told to drop its oldest messages',
     await page.getByText('More settings').click()
     await page.getByLabel('When the quota is nearly reached').selectOption('drop_oldest')
     await press(page, 'Save')
+    await press(page, 'Save and remove')
     await says(page, 'removes the oldest messages, even undelivered ones')
     assert.equal((await cluster.api('GET', '/api/topics/readings')).when_full, 'drop_oldest')
 })

@@ -233,3 +233,14 @@ test('the second click of a double click does not resume the publisher whose car
     await settled(page)
     assert.equal((await cluster.api('GET', '/api/publishers?state=paused')).data.length, 1)
 })
+
+test('an unchanged copy keeps its bytes, and a copy of a webhook says that it is not the original', async (t) => {
+    const { id, visit, got } = await prepare('spaced', ['"payload":{"n":  1, "a": [ ]}'], { from_now: true, body_format: 'original' })
+    const page = await visit(t, `publishers/${id}`)
+    await press(page, 'Test…')
+    await press(page, 'Fill in the newest message')
+    await says(page, 'A test is not the original webhook.')
+    await press(page, 'Send test')
+    await says(page, 'The target accepts requests.')
+    assert.deepEqual(got().map(({ body }) => body), ['{"n":  1, "a": [ ]}'])
+})

@@ -1,0 +1,61 @@
+/* Which stored messages a change of settings removes. The amounts reveal a forgotten unit.
+ * src/cli/commands/change_losses.c has the command line's questions. */
+import type { Publisher, Topic } from '../api/schema.ts'
+import { duration } from './duration.ts'
+import { bytes } from './number.ts'
+import { countedTerm, term } from './portal.ts'
+
+type Limit = number | null | undefined
+
+/** The API takes 0 for no value. */
+const limit = (value: Limit): number => (value == null || value === 0 ? Infinity : value)
+const isLowered = (before: Limit, after: Limit): boolean => limit(after) < limit(before)
+const time = (seconds: Limit): string => duration(limit(seconds) * 1000)
+
+/** Each removes more than the one before. */
+const policies = ['refuse', 'forget_settled', 'drop_oldest']
+
+function byQuota(before: Topic, changes: Partial<Topic>): string[] {
+    const after = { ...before, ...changes }
+    const isReset = 'max_backlog_bytes' in changes && limit(after.max_backlog_bytes) === Infinity
+    const quota = limit(isReset ? before.default_backlog_bytes : after.max_backlog_bytes)
+    const isTighter = isLowered(before.max_backlog_bytes, quota) || policies.indexOf(after.when_full) > policies.indexOf(before.when_full)
+    const drops = after.when_full === 'drop_oldest'
+    const removes = drops || (after.when_full !== 'refuse' && before.publishers > 0)
+    if (!isTighter || !removes || before.bytes <= 0.9 * quota) return []
+    const which = drops ? 'messages are removed, even undelivered ones' : 'delivered, discarded or filtered messages are removed'
+    return [`To fit a quota of ${bytes(quota)}, its oldest ${which}.`]
+}
+
+/** The API does not tell the default retention, so it may be longer or shorter than any other. */
+function byRetention(before: Topic, after: Topic): string[] {
+    const isReset = limit(after.retention_seconds) === Infinity && before.retention_seconds !== null
+    if (!isReset && !isLowered(before.retention_seconds, after.retention_seconds)) return []
+    const kept = isReset ? 'the node’s default retention' : time(after.retention_seconds)
+    return [
+        before.publishers === 0
+            ? `It has no publisher, so messages that are older than ${kept} are removed undelivered.`
+            : `Messages that no publisher has needed for ${kept} are removed.`,
+    ]
+}
+
+/** Gives '' if the change removes nothing. */
+export function topicRemovals(before: Topic, changes: Partial<Topic>): string {
+    const sentences = [...byQuota(before, changes), ...byRetention(before, { ...before, ...changes })]
+    if (sentences.length === 0 || before.messages === 0) return ''
+    return [`The topic stores ${bytes(before.bytes)} in ${countedTerm(before.messages, 'message')}.`, ...sentences].join(' ')
+}
+
+/** An expired message is a dead letter, so only dead_letter_seconds makes expiry a loss. */
+export function publisherRemovals(before: Publisher, changes: Partial<Publisher>): string {
+    const { dead_letter_seconds: kept, expire_after_seconds: expiry } = { ...before, ...changes }
+    const discardsSooner = isLowered(before.dead_letter_seconds, kept)
+    const losesWaiting =
+        before.backlog > 0 && limit(kept) + limit(expiry) < Infinity && (discardsSooner || isLowered(before.expire_after_seconds, expiry))
+    if (!losesWaiting && !(discardsSooner && before.dead > 0)) return ''
+    return [
+        term`The publisher has ${countedTerm(before.backlog, 'waiting message')} and ${countedTerm(before.dead, 'dead letter')}.`,
+        ...(losesWaiting ? [term`Waiting messages become dead letters at the age of ${time(expiry)}.`] : []),
+        term`Dead letters are discarded after ${time(kept)}.`,
+    ].join(' ')
+}

@@ -1,0 +1,54 @@
+/* A form asks before a setting removes messages. */
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { until } from '../cluster.mjs'
+import { once, open, press, says, startCluster } from '../world.mjs'
+
+const node = once(() => startCluster(1))
+
+for (const { option, status, count, words } of [
+    { option: 'max_backlog_bytes', status: 200, count: 'messages', words: /in 3 messages\. To fit a quota of 1\sB/ },
+    { option: 'dead_letter_seconds', status: 422, count: 'dead', words: /3 dead letters\. Dead letters are discarded after 1\ss/ },
+]) {
+    test(`${option} without its unit removes messages only after a yes`, async (t) => {
+        const { cluster, receiver } = await node()
+        receiver.answer(`/${option}`, status)
+        await cluster.api('POST', '/api/topics', { name: option })
+        const { id } = await cluster.api('POST', '/api/publishers', { topic: option, target: `${receiver.url}/${option}`, max_attempts: 1 })
+        for (const payload of [1, 2, 3]) await cluster.api('POST', '/api/messages', { topic: option, payload })
+        await until('nothing waits', async () => (await cluster.api('GET', `/api/publishers/${id}`)).backlog === 0)
+        const address = count === 'dead' ? `publishers/${id}` : `topics/${option}`
+        const stored = () => cluster.api('GET', `/api/${address}`)
+        const page = await open(t, cluster.nodes[0].url, `${address}/edit?field=${option}`)
+        const field = page.locator(`[data-option=${option}]`)
+        const dialog = page.getByRole('dialog')
+        await field.fill('1')
+        // A second Enter is no yes.
+        for (const refuse of [() => press(dialog, 'Cancel'), () => page.keyboard.press('Enter')]) {
+            await field.press('Enter')
+            await says(dialog, words)
+            await refuse()
+            await dialog.waitFor({ state: 'hidden' })
+            const kept = await stored()
+            assert.deepEqual([kept[option], kept[count], await field.inputValue()], [null, 3, '1'])
+        }
+        await press(page, 'Save')
+        await press(dialog, 'Save and remove')
+        await page.waitForURL(`**/${address}`)
+        await until('they are removed', async () => (await stored())[count] === 0)
+    })
+}
+
+test('the line for pages without script is hidden while the script loads', async (t) => {
+    const { cluster } = await node()
+    const page = await open(t, cluster.nodes[0].url, 'topics')
+    await page.route('**/app.js*', (route) => route.fulfill({ contentType: 'text/javascript', body: '' }))
+    await page.reload()
+    const visibilities = await page.locator('#health').evaluate((line) => {
+        line.parentNode.append(line) // Begins its animation again, however slow this machine is.
+        const first = window.getComputedStyle(line).visibility
+        for (const animation of line.getAnimations()) animation.finish()
+        return [first, window.getComputedStyle(line).visibility]
+    })
+    assert.deepEqual(visibilities, ['hidden', 'visible'])
+})
