@@ -43,7 +43,7 @@ function byRetention(before: Topic, after: Topic): string[] {
 export function topicRemovals(before: Topic, changes: Partial<Topic>): string {
     const sentences = [...byQuota(before, changes), ...byRetention(before, { ...before, ...changes })]
     if (sentences.length === 0 || before.messages === 0) return ''
-    return [`The topic stores ${bytes(before.bytes)} in ${countedTerm(before.messages, 'message')}.`, ...sentences].join(' ')
+    return [`The topic stores ${bytes(before.bytes)} in ${countedTerm(before.messages, 'message')}.`, ...sentences, 'This can’t be undone.'].join(' ')
 }
 
 /** An expired message is a dead letter, so only dead_letter_seconds makes expiry a loss. */
@@ -56,6 +56,6 @@ export function publisherRemovals(before: Publisher, changes: Partial<Publisher>
     return [
         term`The publisher has ${countedTerm(before.backlog, 'waiting message')} and ${countedTerm(before.dead, 'dead letter')}.`,
         ...(losesWaiting ? [term`Waiting messages become dead letters at the age of ${time(expiry)}.`] : []),
-        term`Dead letters are discarded after ${time(kept)}.`,
+        term`Dead letters are discarded after ${time(kept)}, and are then removed like delivered messages.`,
     ].join(' ')
 }
