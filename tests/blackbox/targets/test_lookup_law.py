@@ -1,5 +1,5 @@
 """The law of lookups: a node connects only to addresses that glibc's `getent ahosts` gives for a
-host, and to some if there are any. Hosts files, search lists, host names and zones come from a seed.
+host, and to some if there are any. A seed gives hosts files, search lists, host names and zones.
 
 These differences are deliberate, so no machine here has them:
 
