@@ -190,6 +190,8 @@ const char *publisher_trouble_remedy(const struct publisher_view *view,
     case CAUSE_SLOW:
     case CAUSE_ORDERED:
     case CAUSE_QUEUED:
+        if (diagnosis->awaits_handshake)
+            return diagnosis->advice;
         return diagnosis->is_overloaded ? "Give the target more capacity, or wait."
                                         : remedy_of_delay(view, diagnosis->cause);
     case CAUSE_UNANSWERED:

@@ -18,6 +18,7 @@
 #include "src/targets/address/resolver.h"
 #include "src/targets/address/target_proxy.h"
 #include "src/targets/client/ca_store.h"
+#include "src/targets/client/handshake_figures.h"
 #include "src/targets/client/socket_share.h"
 
 #define PUBSUB_ENDPOINT "https://pubsub.googleapis.com"
@@ -27,6 +28,7 @@ struct pubsub_target_parts {
     uv_loop_t *loop;
     uint32_t requests_max; /* In flight at once. */
     struct socket_share *sockets;
+    struct handshake_figures *figures; /* May be NULL. */
     struct ca_store *ca_store;
     struct resolver *resolver;
     const struct target_proxy *proxy; /* NULL: none. May change. */

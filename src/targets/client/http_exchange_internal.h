@@ -14,6 +14,8 @@ static inline struct http_exchange *http_exchange_of(struct curl_transfer *trans
 }
 /* Returns how long its connection may be idle, unless the response says otherwise. */
 uint32_t http_exchange_idle_ms(const struct http_exchange *exchange);
+/* Limits the wait for a connection. */
+void http_exchange_await_connection(struct http_exchange *exchange, uint64_t until_ms);
 /* Returns whether the request may go out now. If so, the target has the whole time-out from here. */
 bool http_exchange_may_go_out(struct http_exchange *exchange);
 /* These have the form of libcurl's callbacks; `argument` is the exchange. */
@@ -28,6 +30,7 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
  * may find a kept connection, so for its requests this is asked only when it wants a socket. */
 bool http_exchange_begin_handshake(struct http_exchange *exchange);
 void http_exchange_end_handshake(struct http_exchange *exchange);
+void http_exchange_count_handshake(const struct http_exchange *exchange, bool is_resumed);
 /* Takes a request from its client until its handshake may run. */
 void http_exchange_postpone(struct http_exchange *exchange);
 /* A request that gets neither its share nor a kept connection is postponed again, in its place. */

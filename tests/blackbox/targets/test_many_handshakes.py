@@ -10,6 +10,7 @@ import pytest
 
 from node import wait_until
 from raw_receiver import RawReceiver, read_request
+from steps.metrics import scrape
 
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
 
@@ -52,3 +53,6 @@ def test_handshakes_that_are_answered_at_once_all_go_on(new_node, authority, req
         node.process.send_signal(signal.SIGCONT)
     node.wait_state(message, "delivered")
     assert len(taken) == receiver.connections == TARGETS
+    series = scrape(node)
+    assert series["postoffice_target_handshakes_full_total"] == TARGETS
+    assert series["postoffice_target_handshake_wait_seconds_total"] > 0

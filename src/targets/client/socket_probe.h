@@ -1,0 +1,13 @@
+/* socket_probe.h - TCP keep-alives that show whether an idle connection still reaches its peer.
+ * Thread: any. */
+#ifndef POSTOFFICE_TARGETS_SOCKET_PROBE_H
+#define POSTOFFICE_TARGETS_SOCKET_PROBE_H
+
+#include <stdbool.h>
+
+/* Sends a keep-alive after each silence of so many seconds. SO_KEEPALIVE must be on. */
+void socket_probe_every(int descriptor, int seconds);
+/* Returns false if the last keep-alive has no answer yet, or if the kernel does not tell. */
+bool socket_probe_was_answered(int descriptor);
+
+#endif
