@@ -48,11 +48,12 @@ def work_and_expire(node, dice, publishers, compresses):
         assert node.delete(f"/api/messages/{each['id']}").status == 200
     for each in publishers:
         node.wait_backlog(each)
-    wait_until(lambda: not compresses or metric(node, "compression_saved_bytes") > saved, "it packs")
+    if compresses:
+        wait_until(lambda: metric(node, "compression_saved_bytes") > saved, "it packs")
     for each in dice.sample(publishers, 3):
         assert node.post(f"/api/publishers/{each}/replay", {}).status == 202
     keep_for(node, 1)
-    wait_until(lambda: node.get("/api/topics/orders").json()["data"]["messages"] < 50, "they expire")
+    wait_until(lambda: node.get("/api/topics/orders").json()["data"]["messages"] < 50, "expiry")
 
 
 @pytest.mark.parametrize("flags", [[], ["--compress"]], ids=["plain", "compress"])
