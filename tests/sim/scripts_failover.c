@@ -71,12 +71,12 @@ void act_closed_leader(struct world *world)
     expect_in_turn(world, leader, 11);
 }
 
-/* The leader outlasts pauses of up to 1.4 timeouts, and is then cut off. */
+/* The followers wait out pauses of up to 1.4 timeouts. Then the leader is cut off. */
 void act_silent_leader(struct world *world)
 {
     struct node *leader = leader_of(world);
-    uint64_t term = leader->leading_term;
     for (unsigned i = 0; i < 3; i++) {
+        uint64_t term = leader->leading_term;
         uint64_t pause_ms = dice_between(&world->dice, 10 * TENTH_MS, 14 * TENTH_MS);
         leader->paused_until_ms = world->timeline.now_ms + pause_ms;
         run_for(world, pause_ms - 1);
@@ -86,7 +86,13 @@ void act_silent_leader(struct world *world)
                 oracle_violate(world, "a pause of %lu ms starts an election",
                                (unsigned long)pause_ms);
         }
+        /* The core steps down if its timer fires before it has read any answer. */
         run_for(world, 5 * ELECTION_MS);
+        leader = leader_of(world);
+        if (leader == NULL) {
+            oracle_violate(world, "nobody leads after a pause");
+            return;
+        }
     }
     isolate(world, leader, false);
     expect_in_turn(world, leader, 17);
