@@ -6,7 +6,7 @@ import threading
 import time
 
 # The stop events of all writers. One that a failed test leaves running would fail the next tests.
-STARTED = []
+STARTED: list[threading.Event] = []
 
 
 def stop_all_writers():

@@ -27,10 +27,12 @@ RULES = """
 table inet cut {
     set silenced { type ipv4_addr; }
     set narrowed { type ipv4_addr; }
+    set closed { type ipv4_addr . inet_service; }
     chain input {
         type filter hook input priority 0; policy accept;
         ip saddr @silenced drop
         ip saddr @narrowed meta length > 1200 drop
+        ip saddr . tcp dport @closed drop
     }
 }
 """
@@ -96,14 +98,27 @@ class Network:
         for host in other_side:
             self.deafen(host, *one_side)
 
+    def unplug(self, host):
+        """Cuts it off from all at one instant, also from this process. Its link stays up."""
+        run("ip", "-n", self._switch, "link", "set", f"port{host}", "nomaster")
+
+    def plug(self, host):
+        run("ip", "-n", self._switch, "link", "set", f"port{host}", "master", "br0")
+
     def narrow(self, host, *others):
         """Only small packets from the others reach this host, and nobody is told."""
         addresses = ", ".join(self.address(other) for other in others)
         self._nft(host, f"add element inet cut narrowed {{ {addresses} }}")
 
+    def close_port(self, host, port, *others):
+        """The others cannot reach this port. The host's own connections to them still work."""
+        pairs = ", ".join(f"{self.address(other)} . {port}" for other in others)
+        self._nft(host, f"add element inet cut closed {{ {pairs} }}")
+
     def heal(self):
+        sets = ("silenced", "narrowed", "closed")
         for host in self.hosts:
-            self._nft(host, "flush set inet cut silenced; flush set inet cut narrowed")
+            self._nft(host, "; ".join(f"flush set inet cut {name}" for name in sets))
 
     def throttle(self, host, rate, queue="1s"):
         """What goes to this host waits at the switch, in a queue of this length."""
