@@ -4,20 +4,28 @@ a majority before it is answered, as with us."""
 import http.client
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from peers import MEMBERS, Peers
 
 
 class Etcd(Peers):
-    def __init__(self, parent: str | None, free_port: Callable[[], int]) -> None:
+    def __init__(
+        self,
+        parent: str | None,
+        free_port: Callable[[], int],
+        *flags: str,
+        hosts: Sequence[str] = ("127.0.0.1",) * MEMBERS,
+        prefixes: Sequence[Sequence[str]] = ((),) * MEMBERS,
+    ) -> None:
         super().__init__("etcd", "etcd-server", parent)
         self.clients = [free_port() for _ in range(MEMBERS)]
-        peers = [f"http://127.0.0.1:{free_port()}" for _ in range(MEMBERS)]
+        self.hosts = dict(zip(self.clients, hosts))
+        peers = [f"http://{host}:{free_port()}" for host in hosts]
         members = ",".join(f"m{number}={url}" for number, url in enumerate(peers))
         for number, peer in enumerate(peers):
-            client = f"http://127.0.0.1:{self.clients[number]}"
+            client = f"http://{hosts[number]}:{self.clients[number]}"
             self.start(
                 f"--name=m{number}",
                 f"--data-dir={self.place / f'data{number}'}",
@@ -28,11 +36,13 @@ class Etcd(Peers):
                 f"--initial-cluster={members}",
                 "--logger=zap",
                 "--log-level=error",
+                *flags,
+                prefix=prefixes[number],
             )
-        self.port = self._leader()
+        self.port = self.leader_port()
 
     def _status(self, port: int) -> dict[str, Any]:
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
+        connection = http.client.HTTPConnection(self.hosts[port], port, timeout=5)
         try:
             connection.request("POST", "/v3/maintenance/status", "{}")
             status: dict[str, Any] = json.loads(connection.getresponse().read())
@@ -42,7 +52,7 @@ class Etcd(Peers):
         finally:
             connection.close()
 
-    def _leader(self) -> int:
+    def leader_port(self) -> int:
         """The port of the member that leads."""
         deadline = time.monotonic() + 30
         while time.monotonic() < deadline:

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 MEMBERS = 3
@@ -40,11 +41,17 @@ class Peers:
         self.binary = find_program(name, package, self.place)
         self.processes: list[subprocess.Popen[bytes]] = []
 
-    def start(self, *flags: str) -> None:
+    def start(self, *flags: str, prefix: Sequence[str] = ()) -> None:
         with open(self.place / f"log{len(self.processes)}", "wb") as log:
             self.processes.append(
-                subprocess.Popen([self.binary, *flags], stdout=log, stderr=log)
+                subprocess.Popen([*prefix, self.binary, *flags], stdout=log, stderr=log)
             )
+
+    def start_again(self, number: int) -> None:
+        ended = self.processes[number]
+        ended.wait()
+        with open(self.place / f"log{number}", "ab") as log:
+            self.processes[number] = subprocess.Popen(ended.args, stdout=log, stderr=log)
 
     def give_up(self, why: str) -> None:
         for process in self.processes:
