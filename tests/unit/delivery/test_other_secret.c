@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-enum { DEAD_STATUS = 422 };
+enum { DEAD_STATUS = 422, DEAD_GATEWAY_STATUS = 502 };
 
 /* Sends the webhook and answers it. Returns whether that has ended the attempt. */
 static bool answer(struct pipeline_fixture *fixture, enum inbox_secret rejected,
@@ -20,13 +20,14 @@ static bool answer(struct pipeline_fixture *fixture, enum inbox_secret rejected,
     const struct target_result result = {
         .token = send.token,
         .attempt = &(struct attempt){.class = class, .status = status},
-        .fault = status == DEAD_STATUS ? FAULT_OF_MESSAGE : FAULT_UNKNOWN,
+        .fault = status == DEAD_STATUS || status == DEAD_GATEWAY_STATUS ? FAULT_OF_MESSAGE
+                                                                        : FAULT_UNKNOWN,
         .secret_is_guess = true,
         .secret = rejected == INBOX_SECRET_OLD ? INBOX_SECRET_NEW : INBOX_SECRET_OLD};
     return pipeline_report(fixture->pipeline, &result, NOW_MS);
 }
 
-static void open_and_reject(struct pipeline_fixture *fixture, enum guarantee guarantee)
+static void open_and_grant(struct pipeline_fixture *fixture, enum guarantee guarantee)
 {
     struct pipeline_view view = view_of_publisher(1, 1);
     view.publisher.options.guarantee = guarantee;
@@ -35,6 +36,11 @@ static void open_and_reject(struct pipeline_fixture *fixture, enum guarantee gua
     const struct prefetched message = fixture_message(fixture, 1, 0);
     fixture_feed(fixture, &message, 1);
     fixture_apply(fixture, PIPELINE_GRANT, 0);
+}
+
+static void open_and_reject(struct pipeline_fixture *fixture, enum guarantee guarantee)
+{
+    open_and_grant(fixture, guarantee);
     assert_false(answer(fixture, INBOX_SECRET_ANY, ATTEMPT_HTTP_4XX, DEAD_STATUS));
 }
 
@@ -83,6 +89,19 @@ static void test_the_other_secret_never_leads_to_a_retry(void **state)
     }
 }
 
+static void test_a_request_that_may_have_arrived_gets_no_second_secret(void **state)
+{
+    (void)state;
+    for (enum guarantee g = AT_LEAST_ONCE; g <= AT_MOST_ONCE; g++) {
+        struct pipeline_fixture fixture;
+        struct delivery_send send;
+        open_and_grant(&fixture, g);
+        assert_true(answer(&fixture, INBOX_SECRET_ANY, ATTEMPT_HTTP_5XX, DEAD_GATEWAY_STATUS));
+        assert_false(pipeline_dispatch(fixture.pipeline, NOW_MS, &send));
+        fixture_close(&fixture);
+    }
+}
+
 static void test_a_pause_between_the_requests_lets_the_dead_status_stand(void **state)
 {
     struct pipeline_fixture fixture;
@@ -110,6 +129,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_other_secret_never_leads_to_a_retry),
+        cmocka_unit_test(test_a_request_that_may_have_arrived_gets_no_second_secret),
         cmocka_unit_test(test_a_pause_between_the_requests_lets_the_dead_status_stand),
         cmocka_unit_test(test_the_dead_status_of_a_replaced_target_does_not_count),
     };
