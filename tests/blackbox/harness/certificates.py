@@ -44,14 +44,14 @@ class Authority:
             "-addext", "keyUsage=critical,keyCertSign",
         )  # fmt: skip
 
-    def issue(self, name, *, expired=False, end="20491231000000Z"):
+    def issue(self, name, *, expired=False, end="20491231000000Z", more_names=()):
         """The files of a certificate for this name, and of its key."""
         stem = f"{name}-expired" if expired else name
         request, made, key, extra = (
             self.place / f"{stem}.{ending}" for ending in ("csr", "pem", "key", "ext")
         )
         kind = "IP" if name[0].isdigit() else "DNS"
-        extra.write_text(f"subjectAltName = {kind}:{name}\n")
+        extra.write_text(",".join([f"subjectAltName = {kind}:{name}", *more_names]) + "\n")
         end = "20200102000000Z" if expired else end
         self._openssl(
             "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
@@ -65,10 +65,10 @@ class Authority:
         )  # fmt: skip
         return made, key
 
-    def server(self, name, *, expired=False, protocols=()):
+    def server(self, name, *, expired=False, protocols=(), more_names=()):
         """What a server of this name wraps its connections with."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(*self.issue(name, expired=expired))
+        context.load_cert_chain(*self.issue(name, expired=expired, more_names=more_names))
         if protocols:
             context.set_alpn_protocols(list(protocols))
         return context

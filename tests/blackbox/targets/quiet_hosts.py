@@ -1,11 +1,30 @@
-"""An https server that never closes an idle connection, and a node whose clocks can jump."""
+"""An https server that never closes an idle connection, and a node whose clock can jump."""
 
+import os
 import signal
+import subprocess
 import time
 
 from raw_receiver import RawReceiver, read_request
-from steps.clustering import REAL_MONOTONIC, Clock
 from steps.upgrade import wait_level
+
+# Moves only the clock that runs during a suspend, by a second for each byte of a file. libfaketime
+# would also move the one that threads wait on, and they would oversleep.
+CLOCK = """
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    struct stat skipped;
+    int rc = syscall(SYS_clock_gettime, clock, now);
+    if (clock == CLOCK_BOOTTIME && stat(SKIPPED, &skipped) == 0)
+        now->tv_sec += skipped.st_size;
+    return rc;
+}
+"""
 
 
 class Host:
@@ -45,11 +64,15 @@ class Sender:
 
     def __init__(self, node, authority, place):
         self.node = node
-        self._clock, self._skipped = Clock(place, "+0"), 0
+        self._skipped, library = place / "skipped", place / "clock.so"
+        self._skipped.touch()
+        subprocess.run(
+            ["cc", "-shared", "-fPIC", f'-DSKIPPED="{self._skipped}"', "-o", library, "-xc", "-"],
+            input=CLOCK, text=True, check=True,
+        )  # fmt: skip
         self._trusted = place / "trusted.pem"
         self._trusted.write_text(authority.file.read_text())
-        node.prefix += [each for each in self._clock.prefix if each != REAL_MONOTONIC[0]]
-        node.prefix.append("NO_FAKE_STAT=1")  # Or each jump would reload the authorities.
+        node.prefix += ["env", f"LD_PRELOAD={library}"]
         node.flags.append(f"--target-ca={self._trusted}")
         wait_level(node.start())
 
@@ -62,11 +85,9 @@ class Sender:
 
     def skip(self, seconds):
         """Returns when the node has looked at its idle connections twice."""
-        self._skipped += seconds
-        for _ in range(4):
-            self._skipped += 0.3
-            self._clock.set(f"+{self._skipped:.1f}")
-            time.sleep(0.02)
+        os.truncate(self._skipped, self._skipped.stat().st_size + seconds)
+        for _ in range(3 if seconds else 0):
+            time.sleep(0.26)
             self.node.get("/api/cluster")
 
     def trust_only(self, authority):
