@@ -21,6 +21,7 @@ enum {
     LINGER_PROBE_SECONDS = 5, /* Between TCP keep-alives, which show that the path is there. */
     /* A server that leaves a new connection waiting for so long may have no place for it. */
     LINGER_CONNECT_MS = 1500,
+    LINGER_ACCEPTING_MS = 1000, /* But it is only busy if it has taken another one so lately. */
     LINGER_PAUSE_MS = 3600 * 1000,
 };
 
