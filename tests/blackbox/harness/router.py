@@ -93,6 +93,10 @@ class Site:
     def spoil(self, fault):
         self._load(*FAULTS[fault])
 
+    def forget(self, port):
+        """Drops the packets of the connection that comes from this port."""
+        self._load(f"tcp sport {port} drop", "")
+
     def thin(self, rate, queue="1s"):
         """Limits both directions; the router holds packets for at most `queue`."""
         self._is_thin = True
