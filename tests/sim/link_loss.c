@@ -46,7 +46,8 @@ static void set_centre_back(struct link *link)
 /* Restarts all nodes, or only the leader, or lets that hand over. */
 static void replace_leader(struct world *site)
 {
-    enum { ALL, LEADER, HANDOVER } way = dice_below(&site->dice, site->count > 1 ? 3 : 1);
+    enum { ALL, LEADER, HANDOVER };
+    uint64_t way = dice_below(&site->dice, site->count > 1 ? 3 : 1);
     for (unsigned i = 0; i < site->count; i++) {
         struct node *node = &site->nodes[i];
         if (!node->up || (way != ALL && node->leading_term == 0))
