@@ -2,6 +2,7 @@
  * Finds a topic that waits for another topic's retention. */
 #include "tests/unit/storage/fixture.h"
 
+#include "base/bounds.h"
 #include "src/leader/retention.h"
 #include "storage/model/feature_level.h"
 
@@ -13,6 +14,7 @@ static struct fixture fixture;
 static struct encoder entry;
 static struct retention retention;
 static uint64_t now_ms;
+static unsigned steps_behind;
 
 static void apply(void)
 {
@@ -74,6 +76,7 @@ static unsigned run_for(uint64_t ms)
         expect_ok(retention_find(&step, view, &fixture.arena, &error), &error);
         view_end(view);
         entry = step.commands;
+        steps_behind += step.is_behind;
         now_ms += entry.length > 0 || step.more ? STEP_MS : step.rest_ms;
         now_ms = now_ms < end_ms ? now_ms : end_ms;
         apply();
@@ -152,6 +155,33 @@ static void test_a_delay_makes_sweeps_rare_but_slows_no_removal(void **state)
     assert_int_equal(kept(SMALL), 0);
 }
 
+static unsigned steps_behind_for(uint32_t messages)
+{
+    encode_messages(&entry, now_ms, SMALL, messages, "1");
+    apply();
+    steps_behind = 0;
+    run_for(3 * SWEEP_MS);
+    assert_int_equal(kept(SMALL), 0);
+    return steps_behind;
+}
+
+static void test_only_a_wide_topic_with_more_to_remove_goes_without_pauses(void **state)
+{
+    enum { PUBLISHERS = 100, STEP_MESSAGES = BOUND_READ_RECORDS / PUBLISHERS };
+    (void)state;
+    assert_int_equal(steps_behind_for(5 * EXPIRE_MAX), 0);
+    for (int i = 0; i < PUBLISHERS; i++) {
+        char target[32];
+        snprintf(target, sizeof target, "http://%d", i);
+        struct command_publisher_create create = {.topic_id = SMALL,
+                                                  .options = fixture_publisher(target)};
+        create.options.filter = slice_text("{\"attributes\":{\"kind\":\"none\"}}");
+        command_publisher_create_encode(&entry, now_ms, &create);
+    }
+    assert_int_equal(steps_behind_for(STEP_MESSAGES), 0);
+    assert_int_equal(steps_behind_for(5 * STEP_MESSAGES), 4);
+}
+
 static bool is_long(uint64_t default_seconds)
 {
     struct catalog *catalog = catalog_new();
@@ -213,6 +243,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_delay_makes_sweeps_rare_but_slows_no_removal, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_only_a_wide_topic_with_more_to_remove_goes_without_pauses, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_retention_is_long_only_if_every_limit_is, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_delay_does_not_interrupt_a_sweep_of_many_topics,
