@@ -4,8 +4,10 @@ within two minutes. With `synced` it is synced first, which needs NATS 2.10.
 So does `compressed`, whose stream has one replica, because only its size is measured."""
 
 import json
+import shutil
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from typing import Any
@@ -13,6 +15,8 @@ from typing import Any
 from peers import MEMBERS, Peers
 
 STREAM = "bench"
+STARTS = 6
+READY_SECONDS = 20
 CONFIGURATION = """
 server_name: "{name}"
 listen: "127.0.0.1:{client}"
@@ -30,6 +34,20 @@ class JetStream(Peers):
         printed = subprocess.check_output([self.binary, "--version"], text=True)
         self.version = printed.split()[-1].removeprefix("v")
         self.can_sync = [int(part) for part in self.version.split(".")[:2]] >= [2, 10]
+        for _ in range(STARTS):  # A new cluster sometimes never gets ready.
+            clients = self._start_anew(free_port, synced)
+            self._any = next(iter(clients.values()))
+            if leader := self._create(compressed and self.can_sync):
+                self.port = clients[leader]
+                return
+            print("bench: NATS has not become ready", file=sys.stderr)
+        self.give_up("does not make the stream")
+
+    def _start_anew(self, free_port: Callable[[], int], synced: bool) -> dict[str, int]:
+        """Replaces the servers with empty ones, and returns their ports by name."""
+        while self.processes:
+            self.processes[-1].kill()
+            self.processes.pop().wait()
         sync = ', sync_interval: "always"' if synced else ""
         clients = {f"s{number}": free_port() for number in range(MEMBERS)}
         peers = [free_port() for _ in range(MEMBERS)]
@@ -37,14 +55,14 @@ class JetStream(Peers):
         for (name, client), peer in zip(clients.items(), peers):
             settings = self.place / f"{name}.conf"
             place = self.place / name
+            shutil.rmtree(place, ignore_errors=True)
             settings.write_text(
                 CONFIGURATION.format(
                     name=name, client=client, peer=peer, routes=routes, place=place, sync=sync
                 )
             )
             self.start("--config", str(settings))
-        self._any = next(iter(clients.values()))
-        self.port = clients[self._create(compressed and self.can_sync)]
+        return clients
 
     def ask(self, subject: str, request: dict[str, Any]) -> dict[str, Any]:
         """An answer of JetStream's API, or an empty one."""
@@ -64,22 +82,21 @@ class JetStream(Peers):
             pass
         return {}
 
-    def _create(self, compressed: bool) -> str:
-        """Makes the stream; returns the name of the server that leads it."""
+    def _create(self, compressed: bool) -> str | None:
+        """Makes the stream; returns the name of the server that leads it, if one does in time."""
         wanted = {
             "name": STREAM, "subjects": [STREAM], "storage": "file", "retention": "limits",
             "num_replicas": MEMBERS, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1,
             **({"compression": "s2", "num_replicas": 1} if compressed else {}),
         }  # fmt: skip
-        deadline = time.monotonic() + 100  # A new cluster sometimes needs more than 30 s.
+        deadline = time.monotonic() + READY_SECONDS
         while time.monotonic() < deadline:
             self.ask(f"STREAM.CREATE.{STREAM}", wanted)
             leader = self.ask(f"STREAM.INFO.{STREAM}", {}).get("cluster", {}).get("leader")
             if leader:
                 return str(leader)
             time.sleep(0.2)
-        self.give_up("does not make the stream")
-        return ""
+        return None
 
     def add_consumer(self, in_flight: int) -> None:
         """A durable one, which pushes to the subject `delivered`."""
@@ -88,9 +105,12 @@ class JetStream(Peers):
             "ack_policy": "explicit", "max_ack_pending": in_flight,
         }  # fmt: skip
         subject = f"CONSUMER.DURABLE.CREATE.{STREAM}.{STREAM}"
-        answer = self.ask(subject, {"stream_name": STREAM, "config": wanted})
-        if "config" not in answer:
-            self.give_up(f"does not make the consumer ({answer})")
+        request = {"stream_name": STREAM, "config": wanted}
+        deadline = time.monotonic() + READY_SECONDS
+        while "config" not in (answer := self.ask(subject, request)):
+            if time.monotonic() > deadline:
+                self.give_up(f"does not make the consumer ({answer})")
+            time.sleep(0.2)
 
     def acknowledged(self) -> int:
         return int(self.ask(f"CONSUMER.INFO.{STREAM}.{STREAM}", {})["ack_floor"]["stream_seq"])

@@ -46,6 +46,7 @@ class Load(NamedTuple):
 
 
 WHOLE_JOB = Load("and delivered, signed: **the whole job**", 2, DELIVERED_TOPIC)
+FILTERED = Load("the same with five publishers, whose filters each take half", 3, "filtered")
 LOADS = (
     Load("bare messages to the leader", 0),
     Load("through any node, with a key and two attributes", 1),
@@ -91,11 +92,15 @@ def search_p99_ms(node: Node, load: subprocess.Popen[str]) -> float:
     return sorted(took)[len(took) * 99 // 100] * 1000
 
 
+def last_id(cluster: Cluster) -> int:
+    return int(cluster.leader.get("/api/messages?limit=1")["data"][0]["id"])
+
+
 def settle(cluster: Cluster, unindexed: int = 0) -> None:
     """Waits for the deliveries and the search indexes, whose CPU time belongs to the job."""
     for node in cluster.nodes:
         node.connection.close()  # It may have been idle for too long.
-    last = cluster.leader.get("/api/messages?limit=1")["data"][0]["id"]
+    last = last_id(cluster)
     while cluster.metric("postoffice_backlog_messages") > 0 or any(
         node.metric("postoffice_indexed_message_id") < last - unindexed for node in cluster.nodes
     ):
@@ -151,6 +156,11 @@ def prepared(
         add_topic(cluster.leader, DELIVERED_TOPIC)
         options = {"active": True, "secret": SECRET, "max_in_flight": IN_FLIGHT}
         add_publisher(cluster.leader, DELIVERED_TOPIC, receiver.url(), **options)
+        add_topic(cluster.leader, FILTERED.topic)
+        for first in range(5):
+            half = {"attributes": {"type": [f"e{first + each}" for each in range(5)]}}
+            url = receiver.url(str(first))
+            add_publisher(cluster.leader, FILTERED.topic, url, filter=half, **options)
         add_keys(cluster.leader, keys)
         yield cluster
 
@@ -217,44 +227,41 @@ def bench_keys(arguments: argparse.Namespace) -> None:
         print(f"\nIts heap is {many.leader.anonymous_mib():.0f} MiB.")
 
 
-def run_steadily(cluster: Cluster, turns: int) -> list[Figures]:
-    """The pauses between these turns count, because old messages are removed in them too."""
-    found = []
-    for _ in range(turns):
-        before, began = delivered(cluster), time.monotonic()
-        figures = measure(cluster, WHOLE_JOB, GATHERED_MESSAGES)
-        rate = (delivered(cluster) - before) / (time.monotonic() - began)
-        found.append(figures._replace(rate=rate))
+def run_steadily(cluster: Cluster, load: Load) -> Figures:
+    """The pause after this turn counts, because old messages are removed in it too."""
+    before, began = last_id(cluster), time.monotonic()
+    figures = measure(cluster, load, GATHERED_MESSAGES)
+    return figures._replace(rate=(last_id(cluster) - before) / (time.monotonic() - began))
+
+
+def run_aged(arguments: argparse.Namespace, binary: Path, load: Load) -> list[Figures]:
+    """Measures once the first keys may expire. A young cluster has no index to merge yet."""
+    with prepared(arguments, binary, BATCH) as cluster:
+        ripe = time.monotonic() + WINDOW_SECONDS + TURN_SECONDS
+        while time.monotonic() < ripe:
+            run_steadily(cluster, load)
+        (found,) = take_turns(arguments.seconds, [partial(run_steadily, cluster, load)])
+        kept = cluster.leader.get(f"/api/topics/{load.topic}")["data"]["messages"]
+        keys, total = cluster.metric("postoffice_idempotency_keys"), last_id(cluster)
+    print(f"bench: of {total:,} messages, {kept:,} and {keys:,.0f} keys are left", file=sys.stderr)
     return found
 
 
-def delivered(cluster: Cluster) -> int:
-    return int(cluster.leader.get("/api/publishers/1")["data"]["delivered"])
-
-
 def bench_expiry(arguments: argparse.Namespace) -> None:
-    """Messages expire in pauses too, so the plain cluster runs only before and after the other."""
-    def run_plain() -> list[Figures]:
-        with prepared(arguments, arguments.binary, arguments.keys) as cluster:
-            settle(cluster)
-            return run_steadily(cluster, half)
-
-    half = max(1, arguments.seconds // TURN_SECONDS // 2)
-    flags = [*arguments.flags, *EXPIRING, "--max-idempotency-keys=100000000"]
-    changed = argparse.Namespace(**{**vars(arguments), "flags": flags})
-    plain = run_plain()
-    with prepared(changed, arguments.binary, BATCH) as cluster:
-        ripe = time.monotonic() + WINDOW_SECONDS + TURN_SECONDS
-        while time.monotonic() < ripe:
-            run_steadily(cluster, 1)
-        expiring = run_steadily(cluster, 2 * half)
-        kept = cluster.leader.get(f"/api/topics/{DELIVERED_TOPIC}")["data"]["messages"]
-        keys, total = cluster.metric("postoffice_idempotency_keys"), delivered(cluster)
-    plain += run_plain()
-    print_head("the whole job without a rest", "the first row")
-    print_row("nothing expires", [plain, plain])
-    print_row("messages and keys expire as fast as they come", [expiring, plain])
-    print(f"\nOf {total:,} messages, {kept:,} and {keys:,.0f} keys are left.")
+    """Messages expire in pauses too, so the clusters run one after the other."""
+    rows = {}
+    for name, load, expiry in (
+        ("nothing expires", WHOLE_JOB, ()),
+        ("messages and keys expire as fast as they come", WHOLE_JOB, EXPIRING),
+        (FILTERED.name, FILTERED, EXPIRING),
+    ):
+        flags = [*arguments.flags, *expiry, "--max-idempotency-keys=100000000"]
+        changed = argparse.Namespace(**{**vars(arguments), "flags": flags})
+        rows[name] = [run_aged(changed, binary, load) for binary in programs(arguments)]
+    against = "the other" if arguments.against else "the first row"
+    print_head("the whole job without a rest", against)
+    for name, sides in rows.items():
+        print_row(name, sides if arguments.against else sides + rows["nothing expires"])
 
 
 def bench(arguments: argparse.Namespace) -> None:

@@ -6,11 +6,13 @@ import contextlib
 import http.client
 import json
 import os
+import random
 import socket
 import statistics
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from backlog import IN_FLIGHT, FastReceiver, add_publisher, add_topic, fill
@@ -24,6 +26,10 @@ WAITING = 12  # So many forwarders take turns, so that each poll has waited befo
 GAP_SECONDS = 0.05
 ROUNDS = 20
 IDLE = 1000
+WORKERS = 4
+BATCH = 10
+BATCHES = 100  # Of each worker.
+BATCH_SECONDS = 0.1
 WAIT_SECONDS = 25
 
 
@@ -109,6 +115,33 @@ def backlog(bench: Bench, messages_max: int) -> None:
         sys.exit("bench: the receiver lacks messages, or has some twice")
 
 
+def work_in_batches(node: Node, token: str, number: int) -> list[int]:
+    """Returns the sizes of its batches, whose duration does not depend on their size."""
+    sizes: list[int] = []
+    results: list[dict[str, Any]] = []
+    with contextlib.closing(node.connect(60)) as connection:
+        for most in [BATCH] * BATCHES + [0]:
+            body = json.dumps({"max": most, "fetcher": f"w{number}", "results": results})
+            connection.request("POST", "/api/pull", body, {"authorization": f"Bearer {token}"})
+            requests = json.load(connection.getresponse())["data"]
+            results = [{"receipt": each["receipt"], "status": 200} for each in requests]
+            if requests:
+                sizes.append(len(requests))
+                time.sleep(BATCH_SECONDS * random.uniform(0.5, 1.5))
+    return sizes
+
+
+def batches(bench: Bench) -> None:
+    node, token = bench.node, bench.token("batches")
+    add_topic(node, "batches")
+    add_publisher(node, "batches", "pull://batches/", active=True, max_in_flight=IN_FLIGHT)
+    fill(node, "batches", 2 * WORKERS * BATCHES * BATCH)
+    with ThreadPoolExecutor(WORKERS) as pool:
+        found = pool.map(lambda number: work_in_batches(node, token, number), range(WORKERS))
+    mean = statistics.mean(size for sizes in found for size in sizes)
+    print(f"| a backlog, {WORKERS} workers with `max` {BATCH}: mean batch | | {mean:.1f} | |")
+
+
 def publish_now(bench: Bench, connection: socket.socket, topic: str) -> None:
     """The payload is the time at which it was sent; the receiver reads up to the point."""
     body = f'{{"topic":"{topic}","payload":{time.clock_gettime_ns(time.CLOCK_MONOTONIC)}.0}}'
@@ -192,10 +225,12 @@ async def idle(bench: Bench) -> None:
 
 
 def bench(arguments: argparse.Namespace) -> None:
-    print("\none node, payloads of 1 KiB\n\n| | push | `forward` | ratio |\n|---|---|---|---|")
+    print("\none node, payloads of 1 KiB\n\n| | push | pull | ratio |\n|---|---|---|---|")
     with contextlib.ExitStack() as stack:
         backlog(Bench(stack, arguments), arguments.messages // 10)
     with contextlib.ExitStack() as stack:
         latency(Bench(stack, arguments))
+    with contextlib.ExitStack() as stack:
+        batches(Bench(stack, arguments))
     with contextlib.ExitStack() as stack:
         asyncio.run(idle(Bench(stack, arguments)))
