@@ -87,6 +87,14 @@ static bool is_row(struct slice line, const char *separators)
     return end < line.length && (end + 1 == line.length || line.data[end + 1] != ' ');
 }
 
+static bool has_open_quote(struct slice line)
+{
+    bool is_open = false;
+    for (size_t i = 0; i < line.length; i++)
+        is_open ^= line.data[i] == '"';
+    return is_open;
+}
+
 static const char *other_format(struct slice name)
 {
     uint8_t first = name.data[0];
@@ -109,6 +117,8 @@ const char *event_type_doubt_alone(struct slice line, struct listed_type type)
     }
     if (other_format(type.name) != NULL)
         return other_format(type.name);
+    if (has_open_quote(line) && is_row(line, ",;\t"))
+        return "a quoted cell seems to go on in the next line";
     if (is_title(first) || is_description(description) || slice_is(type.name, "sep="))
         return "the line looks like the header of a table";
     if (is_compound(take_cell(&description), "."))

@@ -111,6 +111,7 @@ static void test_a_doubt_names_its_line_and_a_plain_list_has_none(void **state)
         {"OrderPaid,Paid\nUserDeleted,A user left", 2, 0},
         {"# Ours\n\nOur events,\n,\ntype,description\norder.paid,Paid", 2, 3},
         {"order.paid,Paid\nUsers,\nuser.deleted,Left", 3, 2},
+        {"order.paid,\"Paid\nin full\"", 2, 1},
         {"type\norder.paid", 2, 1},
     };
     (void)state;
