@@ -654,6 +654,7 @@ static void act_long_outage(struct world *world)
     X(closed_leader, 3 + options->seed % 3, false)                                                 \
     X(silent_leader, 3 + options->seed % 3, false)                                                 \
     X(blocked_leader, 3 + options->seed % 3, false)                                                \
+    X(needed_leader, 3, false)                                                                     \
     X(slow_votes, 3 + options->seed % 3, false)                                                    \
     X(lonely_candidate, 3, false)                                                                  \
     X(promise, 3, false)                                                                           \

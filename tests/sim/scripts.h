@@ -17,6 +17,7 @@ void act_dead_leader(struct world *world);
 void act_closed_leader(struct world *world);
 void act_silent_leader(struct world *world);
 void act_blocked_leader(struct world *world);
+void act_needed_leader(struct world *world);
 void act_slow_votes(struct world *world);
 void act_lonely_candidate(struct world *world);
 

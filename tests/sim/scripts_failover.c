@@ -114,6 +114,19 @@ void act_blocked_leader(struct world *world)
     expect_successor(world, leader, 3 * ELECTION_MS);
 }
 
+/* One follower is down, and entries do not reach the other. Nobody else could be elected. */
+void act_needed_leader(struct world *world)
+{
+    struct node *leader = busy_leader(world);
+    struct node *blocked = follower_of(world, 0);
+    uint64_t resigned = world->result->totals.resigned;
+    node_crash(follower_of(world, 1));
+    world->network.pass[leader->number][blocked->number] = PASS_NO_ENTRIES;
+    run_for(world, 3 * ELECTION_MS);
+    if (world->result->totals.resigned != resigned)
+        oracle_violate(world, "a leader resigns although the others are no majority");
+}
+
 /* Writing a vote takes up to three election timeouts, and the disks differ. Votes then split
  * by chance, so the bound allows for a dozen rounds. */
 void act_slow_votes(struct world *world)
