@@ -101,6 +101,25 @@ def test_a_send_with_blocked_output_ends_by_its_last_signal(start, new_receiver,
     assert process.wait(PATIENCE) == -(second or signal.SIGTERM)
 
 
+def test_send_reports_although_ctrl_c_has_also_ended_its_reader(start, new_receiver):
+    stand_in = new_receiver(lambda _: Reply(body=b'{"id": 1, "more": "%s"}\n' % (b"x" * 10**6)))
+    process = start(stand_in.url, "-t", "orders", "--json")
+    write(process, "1\n")
+    process.stdout.read(1)
+    process.send_signal(signal.SIGINT)
+    process.stdout.close()
+    assert process.wait(PATIENCE) == -signal.SIGINT
+    assert "--resume" in process.stderr.read()
+
+
+def test_a_lost_reader_alone_ends_send_by_sigpipe(shared, name, start):
+    shared.topic(name)
+    process = start(shared.url, "-t", name)
+    process.stdout.close()
+    write(process, "1\n")
+    assert process.wait(PATIENCE) == -signal.SIGPIPE
+
+
 def test_a_send_in_the_background_ignores_ctrl_c(shared, name, start):
     shared.topic(name)
     process = start(shared.url, "-t", name, signals="--ignore-signal=INT")
