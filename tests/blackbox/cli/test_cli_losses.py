@@ -33,6 +33,7 @@ CHANGES = [
     ({}, WAITING, "--retention-seconds=1", None),
     ({"retention_seconds": 999}, None, "--retention-seconds=1d", None),
     ({}, WAITING, "--expire-after-seconds=7", None),
+    ({}, {**DEAD, "dead_letter_seconds": 999}, "--expire-after-seconds=7", None),
     ({}, WAITING, "--dead-letter-seconds=7", None),
     ({}, {**DEAD, "dead_letter_seconds": 999}, "--dead-letter-seconds=7d", None),
 ]

@@ -61,6 +61,7 @@ class NameServer:
         self.silent = False
         self.unanswered = ()
         self.failing = ()
+        self.failing_questions = ()  # (name, type)
         self.late = {}
         self.slow = {}  # {name: seconds} for each answer.
         self.lost = ()  # Names that end in one of these are not answered.
@@ -148,7 +149,7 @@ class NameServer:
         if kind == TYPE_PTR and (found := self.names.get(".".join(labels[3::-1]))):
             records = [_record(None, TYPE_PTR, self.ttl, _encoded(found))]
         flags = 0x8180 if found is not None else 0x8183  # NXDOMAIN
-        if name.endswith(tuple(self.failing)):
+        if name.endswith(tuple(self.failing)) or (name, kind) in self.failing_questions:
             flags, records = 0x8182, []  # SERVFAIL
         cookie = _cookie_for(question[at + 5 :]) if name.endswith(self.with_cookie) else b""
         head = question[:2] + struct.pack(">HHHHH", flags, 1, len(records), 0, bool(cookie))

@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from lookups import Lookups
-from name_server import TYPE_A, NameServer
+from name_server import TYPE_A, TYPE_AAAA, NameServer
 from node import wait_until
 
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
@@ -55,6 +55,14 @@ def test_lines_of_etc_hosts_with_a_common_alias_stay_apart(start, hosts):
     assert look_up("crm") == {RIGHT, STRANGER}
     hosts.write_text(f"{MOVED} crm.trial.test\n")
     wait_until(lambda: look_up("crm.trial.test") == {MOVED}, "the change is seen")
+
+
+def test_an_edit_of_etc_hosts_that_keeps_its_size_is_seen(start, hosts):
+    hosts.write_text(f"{RIGHT} crm\n")
+    look_up = start()
+    assert look_up("crm") == {RIGHT}
+    hosts.write_text(f"{MOVED} crm\n")
+    wait_until(lambda: look_up("crm") == {MOVED}, "the change is seen")
 
 
 def test_an_alias_is_cached_for_its_own_ttl(start, names):
@@ -127,6 +135,22 @@ def test_no_failure_moves_a_working_target_to_a_public_domain(start, names, fail
         return names.asked[before:].count("orders.shop.mail.svc.cluster.test") > 2  # A and AAAA.
 
     wait_until(has_begun_again, "one search has failed, and the next has begun")
+    assert "orders.shop" not in names.asked
+
+
+@pytest.mark.parametrize("kind, address", [(TYPE_A, RIGHT), (TYPE_AAAA, "::1")])
+def test_a_failure_for_its_only_family_does_not_move_a_target(start, names, kind, address):
+    names.addresses |= {SERVICE: [address], "orders.shop": [STRANGER]}
+    look_up = start(POD)
+    assert look_up("orders.shop") == {address}
+    names.failing_questions = [(SERVICE, kind)]
+    before = len(names.asked)
+
+    def has_asked_again():
+        assert look_up("orders.shop") == {address}
+        return names.asked[before:].count(SERVICE) >= 2
+
+    wait_until(has_asked_again, "the name has been looked up again")
     assert "orders.shop" not in names.asked
 
 
