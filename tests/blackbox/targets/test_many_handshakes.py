@@ -5,10 +5,12 @@ import signal
 import socket
 import ssl
 import threading
+import time
 
 import pytest
 
 from node import wait_until
+from quiet_hosts import Host
 from raw_receiver import RawReceiver, read_request
 from steps.metrics import scrape
 
@@ -56,3 +58,23 @@ def test_handshakes_that_are_answered_at_once_all_go_on(new_node, authority, req
     series = scrape(node)
     assert series["postoffice_target_handshakes_full_total"] == TARGETS
     assert series["postoffice_target_handshake_wait_seconds_total"] > 0
+
+
+@pytest.mark.nightly
+def test_the_diagnosis_names_a_wait_for_handshakes(new_node, authority, request):
+    host = Host(authority.server("localhost"), "connection: close\r\n")
+    request.addfinalizer(host.server.close)
+    node = new_node(f"--target-ca={authority.file}")
+    node.topic()
+    for number in range(200):
+        node.publish(number)
+    time.sleep(5)  # The messages are late from now on.
+    for number in range(TARGETS):
+        last = node.publisher(host.url(path=f"/{number}"))["id"]
+
+    def named():
+        diagnosis = node.publisher_state(last)["diagnosis"]
+        return diagnosis and "TLS handshakes" in diagnosis["text"] and diagnosis
+
+    diagnosis = wait_until(named, "the diagnosis names the handshakes")
+    assert diagnosis["cause"] == "queued" and "keep-alive" in diagnosis["advice"]
