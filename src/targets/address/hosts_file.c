@@ -1,12 +1,11 @@
 #include "hosts_file.h"
 
 #include "base/memory.h"
-#include "base/text_file.h"
+#include "system_file.h"
 
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 enum { FILE_BYTES_MAX = 64 * 1024 * 1024 }; /* Lists that block advertising have tens of MiB. */
 
@@ -65,13 +64,10 @@ bool hosts_file_refresh(struct hosts_file *hosts, const char *path)
 {
     struct stat now = {.st_ino = 0};
     struct encoder text = {0};
-    struct error error = {0};
     (void)stat(path, &now); /* A missing file has inode 0. */
     if (is_same_version(&now, &hosts->version))
         return true;
-    bool is_empty = !S_ISREG(now.st_mode) || access(path, R_OK) != 0;
-    bool is_read = is_empty || (now.st_size <= FILE_BYTES_MAX &&
-                                text_file_read(path, FILE_BYTES_MAX, &text, &error) == 0);
+    bool is_read = system_file_read(path, FILE_BYTES_MAX, &text);
     if (is_read) {
         hosts_file_parse(hosts, encoder_slice(&text));
         hosts->version = now;

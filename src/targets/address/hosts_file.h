@@ -23,8 +23,7 @@ struct hosts_file {
 /* Replaces the entries. A line without a valid address counts for nothing. */
 void hosts_file_parse(struct hosts_file *hosts, struct slice text);
 
-/* Reads the file if it has changed. A file that is missing or forbidden counts as empty. Returns
- * false if it cannot be read otherwise, for example for lack of descriptors. */
+/* Reads the file if it has changed. Returns false as system_file_read() does. */
 bool hosts_file_refresh(struct hosts_file *hosts, const char *path);
 
 /* Returns the host's addresses of one family, in the order of their lines. Case does not matter. */

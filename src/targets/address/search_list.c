@@ -1,7 +1,7 @@
 #include "search_list.h"
 
 #include "base/slice_parse.h"
-#include "base/text_file.h"
+#include "system_file.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -86,12 +86,9 @@ static struct slice variable(const char *name)
 
 bool search_list_read(struct search_list *list)
 {
-    static const char path[] = "/etc/resolv.conf";
     struct encoder file = {0};
-    struct error error = {0};
     char host_name[NAME_SIZE] = "";
-    bool is_read =
-        access(path, R_OK) != 0 || text_file_read(path, FILE_BYTES_MAX, &file, &error) == 0;
+    bool is_read = system_file_read("/etc/resolv.conf", FILE_BYTES_MAX, &file);
     (void)gethostname(host_name, sizeof host_name - 1);
     search_list_parse(list, &(struct search_sources){.file = slice_text(encoder_text(&file)),
                                                      .local_domain = variable("LOCALDOMAIN"),

@@ -27,8 +27,8 @@ struct search_sources {
 
 void search_list_parse(struct search_list *list, const struct search_sources *sources);
 
-/* Reads this machine's. A file that is missing or forbidden counts as empty. Returns false if it
- * cannot be read otherwise, because a short name leads to another host without its list. */
+/* Reads this machine's. Returns false as system_file_read() does, because a short name leads to
+ * another host without its list. */
 bool search_list_read(struct search_list *list);
 
 #endif

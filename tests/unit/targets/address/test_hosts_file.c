@@ -1,6 +1,7 @@
 /* Reading the file. tests/fuzz/fuzz_hosts.c and test_lookup_law.py check what its lines mean. */
 #include "src/targets/address/hosts_file.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -8,6 +9,16 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+static bool is_forbidden;
+
+int __real_open(const char *path, int flags, int mode);
+
+int __wrap_open(const char *path, int flags, int mode)
+{
+    errno = EACCES;
+    return is_forbidden ? -1 : __real_open(path, flags, mode);
+}
 
 static void append(int file, const char *text)
 {
@@ -39,6 +50,13 @@ static void test_changes_are_followed_and_a_failure_is_no_empty_file(void **stat
     assert_false(hosts_file_refresh(&hosts, path));
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     assert_int_equal(count_after_refresh(&hosts, path), 2);
+
+    append(file, "\n");
+    is_forbidden = true;
+    assert_int_equal(count_after_refresh(&hosts, path), 0);
+    is_forbidden = false;
+    append(file, "\n");
+    assert_int_not_equal(count_after_refresh(&hosts, path), 0);
 
     assert_int_equal(ftruncate(file, 1 << 30), 0);
     assert_false(hosts_file_refresh(&hosts, path));
