@@ -5,7 +5,7 @@
  *   - it sends nothing that was erased or discarded.
  *
  * The first is not promised for a link that shares both its topics with another one, or whose target
- * has changed since its last delivery. */
+ * has changed since its last delivery, or whose topic has messages from before its start. */
 #include "link_internal.h"
 
 #include <stdlib.h>
@@ -77,6 +77,10 @@ static bool must_notice(const struct link *link, uint32_t id)
     uint64_t last = ledger->position;
     while (last > 0 && !is_in(ledger, id, last, MODEL_DELIVERED))
         last--;
+    for (uint64_t p = 1; p < publisher->start; p++)
+        if (ledger->topic_of[p] == publisher->topic_id &&
+            !model_is_gone(ledger->model, model_id_at(ledger->model, p)))
+            return false;
     for (uint32_t other = 1; other <= PUBLISHERS_MAX; other++)
         if (other != id && link_is_publisher(&link->site, other) &&
             strcmp(link_topic_of(other), link_topic_of(id)) == 0 &&
