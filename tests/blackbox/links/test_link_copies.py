@@ -327,3 +327,34 @@ def test_a_restarted_shop_replays_nothing_without_a_loss(shop, centre, new_node,
     sell(shop, made, 3)
     assert shop.get("/api/replays").json()["data"] == []
     assert stored(centre, SALES) == [1] * (change in ("nothing", "restore")) + [2, 3]
+
+
+def test_a_restarted_shop_replays_nothing_discarded_for_a_forerunner(shop, centre, tmp_path):
+    first = link(shop, centre.url, SALES, **QUICK)
+    sell(shop, first, "kept")
+    assert centre.stop() == 0
+    copy_disk(centre.directory, tmp_path / "snapshot")
+    assert shop.post(f"/api/publishers/{first}/pause").status == 200
+    discarded = shop.publish("discarded", SALES)["id"]
+    wait_until(lambda: shop.post(f"/api/messages/{discarded}/discard").status == 200, "discarded")
+    assert shop.delete(f"/api/publishers/{first}").status == 204
+    second = link(shop, centre.start().url, SALES, from_now=True, **QUICK)
+    sell(shop, second, "lost")
+    assert shop.stop() == centre.stop() == 0
+    copy_disk(tmp_path / "snapshot", centre.directory)
+    centre.start()
+    sell(shop.start(), second, "new")
+    assert shop.post(f"/api/publishers/{second}/replay", {"state": "delivered"}).status == 202
+    wait_until(lambda: ["new"] in stored(centre, SALES), "the manual's remedy has worked")
+    assert stored(centre, SALES) == ["kept", "new", ["lost"], ["new"]]
+
+
+def test_a_restarted_link_from_now_replays_once_the_older_messages_are_gone(shop, centre):
+    shop.publish("older", SALES)
+    made = link(shop, centre.url, SALES, from_now=True, **QUICK)
+    expire(shop, left=0)
+    sell(shop, made, "lost")
+    assert shop.stop() == 0
+    recreate_topic(centre)
+    shop.start()
+    wait_until(lambda: stored(centre, SALES) == [["lost"]], "the shop has replayed")
