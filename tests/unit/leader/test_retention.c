@@ -169,7 +169,6 @@ static void test_only_a_wide_topic_with_more_to_remove_goes_without_pauses(void 
 {
     enum { PUBLISHERS = 100, STEP_MESSAGES = BOUND_READ_RECORDS / PUBLISHERS };
     (void)state;
-    assert_int_equal(steps_behind_for(5 * EXPIRE_MAX), 0);
     for (int i = 0; i < PUBLISHERS; i++) {
         char target[32];
         snprintf(target, sizeof target, "http://%d", i);
@@ -177,6 +176,8 @@ static void test_only_a_wide_topic_with_more_to_remove_goes_without_pauses(void 
                                                   .options = fixture_publisher(target)};
         create.options.filter = slice_text("{\"attributes\":{\"kind\":\"none\"}}");
         command_publisher_create_encode(&entry, now_ms, &create);
+        if (i == 0)
+            assert_int_equal(steps_behind_for(5 * EXPIRE_MAX), 0);
     }
     assert_int_equal(steps_behind_for(STEP_MESSAGES), 0);
     assert_int_equal(steps_behind_for(5 * STEP_MESSAGES), 4);
