@@ -74,4 +74,6 @@ def test_both_versions_remove_the_same_whichever_leads(new_cluster, new_receiver
     for leader in (new, old):
         work_and_expire(cluster.make_leader(leader), seed, publishers, bool(flags))
         cluster.wait_agreement()
-    assert not any('"level":"error"' in node.log() for node in cluster.nodes)
+        # A member that is outvoted copies the others' state, and then agrees too.
+        assert [line for node in cluster.nodes for line in node.log().splitlines()
+                if "Z error " in line] == []
