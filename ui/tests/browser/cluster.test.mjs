@@ -19,6 +19,7 @@ test('a topic is made, changed, and deleted by its name', async (t) => {
     await page.getByText('More settings').click()
     await page.getByLabel('Indexed fields').fill('/customer/id\n/order')
     await press(page, 'Save')
+    await page.waitForURL(({ pathname }) => !pathname.endsWith('/edit'))
     await says(page, '/customer/id /order')
 
     await press(page, 'Delete…')

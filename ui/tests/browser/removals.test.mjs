@@ -42,7 +42,8 @@ for (const { option, status, count, words } of [
 test('the line for pages without script is hidden while the script loads', async (t) => {
     const { cluster } = await node()
     const page = await open(t, cluster.nodes[0].url, 'topics')
-    await page.route('**/app.js*', (route) => route.fulfill({ contentType: 'text/javascript', body: '' }))
+    const session = await page.context().newCDPSession(page)
+    await session.send('Emulation.setScriptExecutionDisabled', { value: true })
     await page.reload()
     const visibilities = await page.locator('#health').evaluate((line) => {
         line.parentNode.append(line) // Begins its animation again, however slow this machine is.
