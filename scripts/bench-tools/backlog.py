@@ -115,6 +115,8 @@ def fill(node, topic, messages, payload_bytes=PAYLOAD_BYTES, kind="common", at_o
 
 
 def wait_until_drained(node):
+    # Metrics are a local read, which may still lack the last messages. This read waits for them.
+    node.get("/api/topics?limit=1")
     began = time.monotonic()
     while node.metric("postoffice_backlog_messages") > 0:
         if time.monotonic() - began > 120:
