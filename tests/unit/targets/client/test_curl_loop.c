@@ -32,6 +32,7 @@ struct crowd {
     unsigned failed;
     unsigned refusals; /* Sockets that the kernel will refuse to watch. */
     bool opening_is_slow;
+    bool finishing_is_slow;
     int listener;
     int peers[REQUESTS];
     char url[64];
@@ -81,13 +82,15 @@ static bool allows(struct curl_transfer *transfer, const struct sockaddr *addres
 static size_t on_header(char *bytes, size_t size, size_t count, void *context)
 {
     (void)context;
-    if (count > 5 && memcmp(bytes, "HTTP/", 5) == 0)
+    if (!crowd.finishing_is_slow && count > 5 && memcmp(bytes, "HTTP/", 5) == 0)
         work();
     return size * count;
 }
 
 static void on_finished(struct curl_transfer *transfer, CURLcode code)
 {
+    if (crowd.finishing_is_slow)
+        work();
     crowd.failed += code != CURLE_OK;
     curl_loop_remove(transfer);
     crowd.finished++;
@@ -206,6 +209,12 @@ static void test_responses_are_spread_over_turns(void **state)
         close(crowd.peers[i]);
 }
 
+static void test_work_on_finished_transfers_is_spread_over_turns(void **state)
+{
+    crowd.finishing_is_slow = true;
+    test_responses_are_spread_over_turns(state);
+}
+
 static void test_waiting_transfers_can_be_removed(void **state)
 {
     (void)state;
@@ -226,6 +235,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CROWD_TEST(test_starts_are_spread_over_turns),
         CROWD_TEST(test_responses_are_spread_over_turns),
+        CROWD_TEST(test_work_on_finished_transfers_is_spread_over_turns),
         CROWD_TEST(test_an_unwatched_socket_fails_one_transfer),
         CROWD_TEST(test_waiting_transfers_can_be_removed),
     };
