@@ -223,6 +223,20 @@ static void test_a_request_whose_time_is_up_gets_exactly_one_more_attempt(void *
     }
 }
 
+static void test_a_request_whose_time_is_up_stays_with_its_paused_leader(void **state)
+{
+    (void)state;
+    static const char *const routes[] = {"GET /api/publishers/7", "POST /api/messages"};
+    house.server->park.wait_ms = 1;
+    for (size_t i = 0; i < COUNT(routes); i++) {
+        uint64_t ticket = ask(routes[i], KEY);
+        usleep(2000);
+        lose(ticket, LEADER_IS_REPLACED);
+        respond(ticket, 200);
+        expect(200);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_follower, close_follower)
 
 int main(void)
@@ -237,6 +251,7 @@ int main(void)
         TEST(test_a_keyed_batch_that_a_deposed_leader_left_unfinished_is_repeated),
         TEST(test_a_connection_that_breaks_during_the_election_costs_no_request),
         TEST(test_a_request_whose_time_is_up_gets_exactly_one_more_attempt),
+        TEST(test_a_request_whose_time_is_up_stays_with_its_paused_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
