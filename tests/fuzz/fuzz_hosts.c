@@ -22,6 +22,25 @@ static struct slice take_word(struct slice *line)
     return word;
 }
 
+/* Returns the next word without the leading zeros of its numbers. */
+static const char *take_address(struct slice *line, struct arena *arena)
+{
+    struct slice word = take_word(line);
+    struct encoder text = {0};
+    bool ends_in_dot = word.length > 0 && word.data[word.length - 1] == '.';
+    while (word.length > 0) {
+        struct slice number = slice_take_until(&word, '.');
+        while (number.length > 1 && number.data[0] == '0' && isdigit(number.data[1]))
+            number = slice_after(number, 1);
+        encoder_bytes(&text, number);
+        if (word.length > 0 || ends_in_dot)
+            encoder_u8(&text, '.');
+    }
+    struct slice address = arena_copy(arena, slice_text(encoder_text(&text)));
+    encoder_close(&text);
+    return (const char *)address.data;
+}
+
 static struct name_addresses scan(struct slice file, const char *host, int family,
                                   struct arena *arena)
 {
@@ -30,7 +49,7 @@ static struct name_addresses scan(struct slice file, const char *host, int famil
         struct slice line = fuzz_line(&file);
         union name_address address = {.v6 = {.sin6_family = (sa_family_t)family}};
         void *bytes = family == AF_INET6 ? (void *)&address.v6.sin6_addr : &address.v4.sin_addr;
-        if (inet_pton(family, (const char *)arena_copy(arena, take_word(&line)).data, bytes) != 1)
+        if (inet_pton(family, take_address(&line, arena), bytes) != 1)
             continue;
         for (struct slice word = take_word(&line); word.length > 0; word = take_word(&line))
             if (slice_is_word(word, host))

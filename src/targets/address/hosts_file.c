@@ -4,10 +4,9 @@
 #include "system_file.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { FILE_BYTES_MAX = 64 * 1024 * 1024 }; /* Lists that block advertising have tens of MiB. */
 
 /* Two words of one line. */
 struct hosts_entry {
@@ -23,14 +22,29 @@ static int compare(const void *a, const void *b)
     return order != 0 ? order : (first > second) - (first < second);
 }
 
+/* inet_pton() refuses 192.168.001.010, and the name would then get another address from DNS. */
+static void remove_leading_zeros(char *address)
+{
+    char *to = address;
+    for (const char *from = address; *from != '\0'; from++) {
+        bool begins_number = to == address || to[-1] == '.';
+        if (!begins_number || *from != '0' || !isdigit((unsigned char)from[1]))
+            *to++ = *from;
+    }
+    *to = '\0';
+}
+
 static void add_line(struct hosts_file *hosts, char *line, size_t *capacity)
 {
     static const char blanks[] = " \t\r\v\f";
     char *rest;
     const char *name;
     line[strcspn(line, "#")] = '\0';
-    const char *address = strtok_r(line, blanks, &rest);
-    while (address != NULL && (name = strtok_r(NULL, blanks, &rest)) != NULL) {
+    char *address = strtok_r(line, blanks, &rest);
+    if (address == NULL)
+        return;
+    remove_leading_zeros(address);
+    while ((name = strtok_r(NULL, blanks, &rest)) != NULL) {
         hosts->entries =
             memory_grow(hosts->entries, capacity, hosts->count, sizeof *hosts->entries);
         hosts->entries[hosts->count++] = (struct hosts_entry){.name = name, .address = address};
@@ -67,7 +81,7 @@ bool hosts_file_refresh(struct hosts_file *hosts, const char *path)
     (void)stat(path, &now); /* A missing file has inode 0. */
     if (is_same_version(&now, &hosts->version))
         return true;
-    bool is_read = system_file_read(path, FILE_BYTES_MAX, &text);
+    bool is_read = system_file_read(path, SIZE_MAX, &text);
     if (is_read) {
         hosts_file_parse(hosts, encoder_slice(&text));
         hosts->version = now;

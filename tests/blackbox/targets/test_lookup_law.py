@@ -8,6 +8,7 @@ These differences are deliberate, so no machine here has them:
   except ndots, are ignored. getent is told `files dns` and `multi on`, which are Debian's defaults.
 - Both files may be saved as on Windows. Lines of resolv.conf may be indented, or end in a comment,
   and an empty LOCALDOMAIN counts as unset.
+- An IPv4 address in /etc/hosts may have leading zeros. glibc skips that line, and asks DNS.
 - The search goes on after REFUSED, and after an alias of a name without addresses, while glibc
   skips the other domains. c-ares does not tell these from SERVFAIL and from an empty answer.
 - A name whose A query gets NXDOMAIN is left without waiting for AAAA, which may never be answered.

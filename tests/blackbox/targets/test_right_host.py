@@ -65,6 +65,12 @@ def test_an_edit_of_etc_hosts_that_keeps_its_size_is_seen(start, hosts):
     wait_until(lambda: look_up("crm") == {MOVED}, "the change is seen")
 
 
+def test_an_address_with_leading_zeros_in_etc_hosts_is_decimal(start, names, hosts):
+    hosts.write_text("127.000.100.010 crm.test\n")
+    names.addresses["crm.test"] = [STRANGER]
+    assert start()("crm.test") == {"127.0.100.10"}
+
+
 def test_an_alias_is_cached_for_its_own_ttl(start, names):
     look_up = start()
     names.ttl = 3600

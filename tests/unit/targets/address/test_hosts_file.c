@@ -58,8 +58,9 @@ static void test_changes_are_followed_and_a_failure_is_no_empty_file(void **stat
     append(file, "\n");
     assert_int_not_equal(count_after_refresh(&hosts, path), 0);
 
-    assert_int_equal(ftruncate(file, 1 << 30), 0);
-    assert_false(hosts_file_refresh(&hosts, path));
+    assert_true(lseek(file, 65 << 20, SEEK_END) > 0); /* As a list that blocks advertising. */
+    append(file, "\n192.0.2.3 crm\n");
+    assert_int_equal(count_after_refresh(&hosts, path), 3);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(count_after_refresh(&hosts, path), 0);
     close(file);
