@@ -28,6 +28,7 @@ CHANGES = [
     ({}, {**WAITING, "dead_letter_seconds": 60}, "--expire-after-seconds=7", "at the age of 7s"),
     ({}, {**WAITING, "expire_after_seconds": 60}, "--dead-letter-seconds=7", "at the age of 1m"),
     (DROPS, WAITING, "--max-backlog-bytes=20MiB", None),
+    ({**DROPS, "max_backlog_bytes": 3200}, WAITING, "--retention-seconds=1d", None),
     (DROPS, DELIVERED, "--max-backlog-bytes=20", None),
     ({}, WAITING, "--max-backlog-bytes=20", None),
     ({}, WAITING, "--retention-seconds=1", None),

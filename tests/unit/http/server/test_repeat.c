@@ -146,6 +146,29 @@ static void test_every_refusal_of_a_second_attempt_becomes_504(void **state)
     expect(504);
 }
 
+static void test_a_504_has_no_header_of_the_refusal_that_it_replaces(void **state)
+{
+    (void)state;
+    lose(ask("POST /api/messages", KEY), CONNECTION_BREAKS);
+    http_server_done(house.server,
+                     &(struct backend_result){.ticket = await_attempt(), .code = ERR_BUSY});
+    char *answer = client_answer(&house, client, false);
+    assert_non_null(answer);
+    assert_int_equal(answer_status(answer), 504);
+    assert_null(strstr(answer, "retry-after"));
+    free(answer);
+    close(client);
+}
+
+static void test_only_the_response_to_a_batch_is_searched_for_failed_lines(void **state)
+{
+    (void)state;
+    lose(ask("POST /api/publishers/7/replay", KEY), CONNECTION_BREAKS);
+    respond_with(await_attempt(), 202, "application/json",
+                 "{\"data\":{\"error\":{\"status\":503}}}");
+    expect(202);
+}
+
 /* Under the token's name, the key would be a new one. */
 static void test_a_request_in_doubt_is_not_repeated_with_a_token(void **state)
 {
@@ -245,6 +268,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_a_keyed_request_outlasts_every_failure_on_every_route),
         TEST(test_every_refusal_of_a_second_attempt_becomes_504),
+        TEST(test_a_504_has_no_header_of_the_refusal_that_it_replaces),
+        TEST(test_only_the_response_to_a_batch_is_searched_for_failed_lines),
         TEST(test_a_request_in_doubt_is_not_repeated_with_a_token),
         TEST(test_a_request_that_no_key_protects_is_not_repeated),
         TEST(test_a_read_goes_to_the_successor_of_a_silent_leader),
