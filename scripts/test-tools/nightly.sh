@@ -43,5 +43,5 @@ suite_delays() {
 suite_browser() {
     build_program || return
     tests "web admin without a browser" node_tests 'ui/tests/*.test.mjs'
-    browser_tests
+    browser_tests 3
 }

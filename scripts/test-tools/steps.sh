@@ -43,7 +43,7 @@ remember() { # $1: the function that runs them, $2: its build or files
     # Not all of them: a person's own may hold a token.
     # shellcheck disable=SC2153 # No misspelling.
     declare -p TSAN_OPTIONS POSTOFFICE_{ARM64,SEED,SHAKE,SLOW,WEATHER,TEST_DEFAULTS,TEST_DATA} \
-        POSTOFFICE_{IMAGE_LIBRARIES,KUBERNETES_TOOLS,MANIFESTS,RELEASE,RELEASED} \
+        POSTOFFICE_{IMAGE_LIBRARIES,KUBERNETES_TOOLS,MANIFESTS,PRESSED,RELEASE,RELEASED} \
         >"$report.variables" 2>/dev/null
 }
 

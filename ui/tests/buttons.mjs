@@ -1,6 +1,6 @@
 /* Finds the buttons in src/ that no test has pressed. For that, pages get a script that is built
  * from src/ with marked-jsx.mjs, in place of the one in the program. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'esbuild'
 
 const ui = new URL('..', import.meta.url).pathname
@@ -38,6 +38,11 @@ export async function watchButtons(page) {
     await session.send('Fetch.enable', { patterns: [{ urlPattern: '*/app.js*' }] })
 }
 
+/** Adds a file to `folder` with what was pressed in this process. */
+export function savePressed(folder) {
+    writeFileSync(`${folder}/${process.pid}`, JSON.stringify([...pressed]))
+}
+
 function sources(folder) {
     return readdirSync(ui + folder, { withFileTypes: true }).flatMap((entry) => {
         const path = `${folder}/${entry.name}`
@@ -45,13 +50,14 @@ function sources(folder) {
     })
 }
 
-/** Returns the places of all buttons, such as src/keys.tsx:100, and of those that were not pressed. */
-export function buttons() {
+/** Returns the places of all buttons, such as src/keys.tsx:100, and of those that no file in `folder` has. */
+export function buttons(folder) {
+    const saved = readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(`${folder}/${name}`, 'utf8')))
     const all = sources('src').flatMap((path) => {
         const text = readFileSync(ui + path, 'utf8')
         // In useState<Copy>, the name is a type.
         const found = text.matchAll(/(?<!\buse\w+)<(button|ActionButton|ActionDialog|Copy)\b|<a\s[^>]*class="button/g)
         return [...found].map(({ index }) => `${path}:${text.slice(0, index).split('\n').length}`)
     })
-    return { all, unpressed: all.filter((one) => !pressed.has(one)) }
+    return { all, unpressed: all.filter((one) => !saved.includes(one)) }
 }

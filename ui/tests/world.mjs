@@ -59,9 +59,6 @@ export async function visit(t, address, { as = 'admin', node = 0, ...options } =
     return open(t, cluster.nodes[node].url, address, { token: tokens[as], ...options })
 }
 
-/** The names of tests with a page that have failed. */
-export const failed = []
-
 /** Requests without an answer yet, of each page. */
 const underWay = new WeakMap()
 
@@ -95,7 +92,6 @@ export async function open(t, node, address, { token, expected = [], scripts = [
     await watchButtons(page)
     const troubles = []
     t.after(async () => {
-        if (t.passed === false) failed.push(t.name)
         if (process.env.POSTOFFICE_PICTURES !== undefined) {
             const name = t.name.replace(/\W+/g, '-').slice(0, 60)
             await page.screenshot({ path: `${process.env.POSTOFFICE_PICTURES}/${name}.png` })

@@ -1,4 +1,4 @@
-/* The buttons that no other story passes, each with its effect. shared.mjs fails if one is left. */
+/* The buttons that no other story passes, each with its effect. pressed.mjs fails if one is left. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'

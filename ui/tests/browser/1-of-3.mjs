@@ -1,0 +1,3 @@
+import { runThird } from './shared.mjs'
+
+await runThird(1)
