@@ -56,6 +56,23 @@ def _rank(item):
     return [not item.get_closest_marker(name) for name in ("long", "xdist_group", "cluster")]
 
 
+def _interleave(items):
+    """Clusters mostly wait, tests on disk queue for it, and the others compute. One kind after the
+    other would first leave the processors idle, and then overload them."""
+    # Over how much of the run each kind is spread. The slower ones must not come last.
+    shares = {"long": 0, "xdist_group": 0, "cluster": 0.8, "on_disk": 0.9, None: 1}
+    kinds = {kind: [] for kind in shares}
+    for item in items:
+        kind = next(each for each in shares if each is None or item.get_closest_marker(each))
+        kinds[kind].append(item)
+    places = {
+        item: shares[kind] * number / len(tests)
+        for kind, tests in kinds.items()
+        for number, item in enumerate(tests)
+    }
+    items.sort(key=places.get)
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     for item in items:
@@ -67,6 +84,8 @@ def pytest_collection_modifyitems(config, items):
             item.add_marker(pytest.mark.xdist_group("-".join([item.path.stem, *shared])))
     if hasattr(config, "workerinput"):
         items.sort(key=_rank)
+        if not node.DEFAULTS:  # The default election timeout needs a calm machine.
+            _interleave(items)
     if node.SANITIZED:
         left_out = [item for item in items if item.get_closest_marker("release_only")]
         config.hook.pytest_deselected(items=left_out)
