@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import itertools
+import math
 import signal
 import subprocess
 import threading
@@ -151,7 +152,10 @@ def standing_still(node):
 
 class ClusterWriters:
     """Threads that publish through several nodes in turn, and go on to the
-    next one when a node is away. What came of it is in `history`."""
+    next one when a node is away. What came of it is in `history`.
+
+    In the gate they have full speed only during wait_count() and just after it, when tests cause
+    their faults. Otherwise they would take a whole core from other tests during each election."""
 
     def __init__(self, cluster, count=4, topic="orders", through=None, timeout=20):
         self.nodes = through or cluster.nodes
@@ -160,6 +164,7 @@ class ClusterWriters:
         self.history = History()
         self._stop = threading.Event()
         self._trouble = []
+        self._full_speed_until = 0
         self._threads = [
             threading.Thread(target=self._run, args=(number,), daemon=True)
             for number in range(count)
@@ -174,10 +179,12 @@ class ClusterWriters:
     def wait_count(self, count):
         """Until so many more are promised than now."""
         wanted = self.history.count() + count
+        self._full_speed_until = math.inf
         wait_until(
             lambda: self._trouble or self.history.count() >= wanted,
             f"{count} more messages are acknowledged",
         )
+        self._full_speed_until = time.monotonic() + 0.5
 
     def stop(self):
         """Ends them and returns the history."""
@@ -197,7 +204,8 @@ class ClusterWriters:
     def _write(self, number):
         connections = {}
         for count in itertools.count():
-            if self._stop.is_set():
+            is_slow = not DEFAULTS and time.monotonic() > self._full_speed_until
+            if self._stop.wait(0.05 if is_slow else 0):
                 break
             node = self.nodes[(number + count) % len(self.nodes)]
             connection = connections.pop(node, None) or node.connect(self.timeout)

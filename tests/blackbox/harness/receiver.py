@@ -90,6 +90,11 @@ class _Server(socketserver.ThreadingMixIn, socketserver.TCPServer):
     request_queue_size = 256
     handle_error = raise_unless_disconnected
 
+    def shutdown(self):
+        time.sleep(0.02)  # Lets the response to a request that a test has just seen go out.
+        self.socket.shutdown(socket.SHUT_RDWR)  # Wakes serve_forever(), which so need not poll.
+        super().shutdown()
+
 
 class Receiver:
     def __init__(self, behaviour=ok, host="127.0.0.1"):
@@ -118,7 +123,7 @@ class Receiver:
         self._released = threading.Event()
         self._server = _Server((self.host, self.port), Handler)
         threading.Thread(
-            target=self._server.serve_forever, args=(0.02,), daemon=True
+            target=self._server.serve_forever, args=(None,), daemon=True
         ).start()
         return self
 

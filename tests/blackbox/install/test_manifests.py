@@ -65,7 +65,7 @@ def objects_of(program, *arguments):
 def objects_in(done):
     assert done.returncode == 0 and not done.stderr, done.stderr
     # The library reads 0440 as Kubernetes does.
-    found = [each for each in yaml.safe_load_all(done.stdout) if each]
+    found = [each for each in yaml.load_all(done.stdout, yaml.CSafeLoader) if each]
     named = {(each["kind"], each["metadata"]["name"]): each for each in found}
     assert len(named) == len(found), "two objects have one name"
     return named

@@ -6,6 +6,7 @@ Run as a script, it records those of a release:
     /usr/bin/python3 tests/blackbox/upgrade/test_released_flags.py "$(scripts/released)" 0.4.0
 """
 
+import functools
 import re
 import subprocess
 import sys
@@ -42,6 +43,7 @@ def fitting(flags, word):
     return [word] if word in flags else [flag for flag in flags if flag.startswith(word)]
 
 
+@functools.cache
 def meaning(command, word):
     """One of the two forms is wrong for any flag, and its error has the flag's name."""
     for form in (f"--{word}=x", f"--{word}"):
