@@ -7,11 +7,18 @@ new_seeds_of_the_law_of_pull() {
             build-release/tests/delivery_test_pull_law
 }
 
+fixed_seeds_of_the_laws() {
+    build release delivery_test_laws &&
+        POSTOFFICE_SEEDS=1-200 build-release/tests/delivery_test_laws
+}
+
 suite_simulation() {
     local script
     step "build release" build release sim storage_test_twists || return
     # Not every seed finds each broken rule.
     (unset POSTOFFICE_SEED && tests "rules off, the rare ones" unit_tests release 2 -L simulation -L heavy)
+    step "fixed seeds on release" simulate release --seeds 300 --from 1100
+    step "fixed seeds of the laws of delivery" fixed_seeds_of_the_laws
     step "new seeds on release" simulate release --seeds 1000 --from "$POSTOFFICE_SEED"
     for script in link link_copies link_both_ways pull compress; do
         step "new seeds of the script $script" \

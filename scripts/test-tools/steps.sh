@@ -138,6 +138,11 @@ same_traces() {
     grep -xF "$(grep ^traces "$report.release" || echo none)" "$report.asan"
 }
 
+# Leaves the compiled tests behind, so that not each worker compiles them.
+collect_black_box() { # $@: arguments of pytest
+    env -u PYTHONDONTWRITEBYTECODE /usr/bin/python3 -m pytest --co -qq -p no:cacheprovider "$@"
+}
+
 black_box() { # $1: the build's folder is build-$1, $2: as for jobs_for, then arguments of pytest
     local sanitized=0 program=$PWD/build-$1/postoffice
     [[ "$1" != ?san ]] || sanitized=1
@@ -146,9 +151,8 @@ black_box() { # $1: the build's folder is build-$1, $2: as for jobs_for, then ar
         program=$PWD/build-$1/image/postoffice
         scripts/with-image-libraries "build-$1/postoffice" "$program" || return
     fi
-    # Compiled once, and not by each worker.
     unset PYTHONDONTWRITEBYTECODE
-    (($(jobs_for "$2") < 3)) || /usr/bin/python3 -m pytest --co -p no:cacheprovider "${@:3}" >/dev/null
+    (($(jobs_for "$2") < 3)) || collect_black_box "${@:3}" >/dev/null
     POSTOFFICE_BINARY=$program POSTOFFICE_SANITIZED=$sanitized \
         shaken /usr/bin/python3 -m pytest -q -rfE --tb=short -n "$(jobs_for "$2")" --dist loadgroup \
         --rootdir=. -p no:cacheprovider --strict-markers --durations=5 --junitxml="$report.xml" "${@:3}"

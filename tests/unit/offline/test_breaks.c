@@ -70,6 +70,17 @@ WRAP(int, disk_write,
       struct error *error),
      (file, bytes, length, offset, name, error))
 
+/* Each of the hundreds of runs would otherwise write a segment of 64 MiB. */
+__typeof__(cluster_dir_create) __real_cluster_dir_create, __wrap_cluster_dir_create;
+int __wrap_cluster_dir_create(const char *directory, const struct cluster_dir_seed *seed,
+                              struct error *error)
+{
+    struct cluster_dir_seed small = *seed;
+    if (small.segment_bytes == 0 && getenv("POSTOFFICE_TEST_DEFAULTS") == NULL)
+        small.segment_bytes = UINT64_C(4) * 1024 * 1024;
+    return __real_cluster_dir_create(directory, &small, error);
+}
+
 /* Runs it in a process of its own. Returns KILLED, FAILED or 0. */
 static int run(int (*command)(struct error *error), unsigned calls)
 {
