@@ -180,6 +180,11 @@ test('a page that is opened has the focus at its heading', async (t) => {
 })
 
 test('Enter in a filter keeps it', async (t) => {
+    const { cluster } = await world()
+    // A shorter list has no filter.
+    for (let count = (await cluster.api('GET', '/api/topics')).data.length; count < 10; count++) {
+        await cluster.api('POST', '/api/topics', { name: `filler-${count}`, origin_host: 'shop.example.com' })
+    }
     const page = await visit(t, 'topics', { as: 'read' })
     const rows = page.getByRole('table', { name: 'Topics' }).locator('tbody tr')
     await page.getByRole('searchbox').fill('payments')
