@@ -233,6 +233,7 @@ def test_the_night_runs_the_slow_tests_and_failed_repeats_them(project):
     body += "@pytest.mark.solo\ndef test_b(): first('b')\n"
     body += "@pytest.mark.own_suite\ndef test_c(): first('c')\n"
     project.write(SAMPLE, HEAD + body)
+    (project.root / "scripts/with-image-libraries").symlink_to(shutil.which("true"))
     assert project.test("--nightly", "blackbox")[0] == 1 and project.ran() == ["a", "b"]
     assert project.test("--failed")[0] == 0 and project.ran() == ["a", "a", "b"]
 
