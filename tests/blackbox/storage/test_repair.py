@@ -24,6 +24,9 @@ if os.environ.get("POSTOFFICE_SLOW"):
 
 
 def damage_running(node, *what, **where):
+    """The node runs on until restart_until_repaired(), also if a background scan finds the damage.
+    It restarts by itself only when it can write its note."""
+    (node.directory / "damage").mkdir()
     wait_until(lambda: scrubbed(node), "the scrubber has passed")
     node.get("/api/messages?limit=1")  # Ends the transaction, which may hold a sound copy.
     damage(node, *what, **where)
@@ -32,6 +35,7 @@ def damage_running(node, *what, **where):
 def restart_until_repaired(node):
     """Has the next start repair the store, as after the scrubber's next pass."""
     assert node.stop() == 0
+    (node.directory / "damage").rmdir()
     (node.directory / "damage").write_text("the scrubber has found it\n")
     start_damaged(node)
 
