@@ -1,4 +1,4 @@
-/* The loop keeps serving others, however much libcurl has to do. */
+/* The loop keeps serving others, however much libcurl has to do, and whatever fails. */
 #include "src/targets/client/curl_loop.h"
 
 #include <arpa/inet.h>
@@ -17,6 +17,7 @@ enum {
     REQUESTS = 96,
     SLOW_US = 2000, /* CPU time of one, like a TLS handshake. */
     TURNS_LEAST = 4,
+    STALL_US = 300 * 1000, /* Longer than the time between two checks of idle connections. */
 };
 
 struct crowd {
@@ -33,6 +34,7 @@ struct crowd {
     unsigned refusals; /* Sockets that the kernel will refuse to watch. */
     bool opening_is_slow;
     bool finishing_is_slow;
+    bool multi_fails;
     int listener;
     int peers[REQUESTS];
     char url[64];
@@ -60,6 +62,14 @@ int uv_poll_start(uv_poll_t *poll, int events, uv_poll_cb callback)
         return UV_ENOMEM;
     }
     return real(poll, events, callback);
+}
+
+/* Replaces libcurl's function, to simulate a lack of memory or files. */
+CURLM *curl_multi_init(void)
+{
+    CURLM *(*real)(void);
+    *(void **)&real = dlsym(RTLD_NEXT, "curl_multi_init");
+    return crowd.multi_fails ? NULL : real();
 }
 
 static void work(void)
@@ -166,11 +176,17 @@ static void test_starts_are_spread_over_turns(void **state)
     assert_true(crowd.turns_busy >= TURNS_LEAST);
 }
 
-/* Accepts all connections and waits for their requests. */
-static void take_requests(void)
+static void run_until_finished(unsigned count)
+{
+    while (crowd.finished < count)
+        uv_run(&crowd.loop, UV_RUN_NOWAIT);
+}
+
+/* Accepts connections and waits for their requests. */
+static void take_requests(unsigned count)
 {
     char byte;
-    for (int i = 0; i < REQUESTS;) {
+    for (unsigned i = 0; i < count;) {
         uv_run(&crowd.loop, UV_RUN_NOWAIT);
         if (crowd.peers[i] <= 0)
             crowd.peers[i] = accept4(crowd.listener, NULL, NULL, SOCK_NONBLOCK);
@@ -178,21 +194,20 @@ static void take_requests(void)
     }
 }
 
-static void answer_all(void)
+static void answer_requests(unsigned count)
 {
     static const char answer[] = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
-    for (int i = 0; i < REQUESTS; i++)
+    for (unsigned i = 0; i < count; i++)
         (void)send(crowd.peers[i], answer, sizeof answer - 1, MSG_NOSIGNAL); /* It may be reset. */
-    while (crowd.finished < REQUESTS)
-        uv_run(&crowd.loop, UV_RUN_NOWAIT);
+    run_until_finished(count);
 }
 
 static void test_an_unwatched_socket_fails_one_transfer(void **state)
 {
     (void)state;
     crowd.refusals = 2;
-    take_requests();
-    answer_all();
+    take_requests(REQUESTS);
+    answer_requests(REQUESTS);
     assert_int_equal(crowd.failed, 2);
     for (int i = 0; i < REQUESTS; i++)
         close(crowd.peers[i]);
@@ -201,8 +216,8 @@ static void test_an_unwatched_socket_fails_one_transfer(void **state)
 static void test_responses_are_spread_over_turns(void **state)
 {
     (void)state;
-    take_requests();
-    answer_all();
+    take_requests(REQUESTS);
+    answer_requests(REQUESTS);
     assert_int_equal(crowd.failed, 0);
     assert_true(crowd.turns_busy >= TURNS_LEAST);
     for (int i = 0; i < REQUESTS; i++)
@@ -228,6 +243,69 @@ static void test_waiting_transfers_can_be_removed(void **state)
     assert_int_equal(crowd.finished, REQUESTS / 2);
 }
 
+/* Leaves an idle connection, and adds a transfer that will fail in the call that starts it. libcurl
+ * 7.88 does not cancel the timer that it has set for such a transfer. */
+static void add_failure_beside_idle_connection(void)
+{
+    for (int i = 1; i < REQUESTS; i++)
+        curl_loop_remove(&crowd.transfers[i]);
+    take_requests(1);
+    answer_requests(1);
+    assert_true(crowd.sockets.count > 0);
+    crowd.opening_is_slow = true;
+    curl_easy_setopt(crowd.transfers[0].easy, CURLOPT_FRESH_CONNECT, 1L);
+    curl_loop_add(&crowd.transfers[0]);
+}
+
+static void assert_transfers_continue_without_connections(void)
+{
+    run_until_finished(2);
+    while (crowd.sockets.count > 0)
+        uv_run(&crowd.loop, UV_RUN_NOWAIT);
+    uv_run(&crowd.loop, UV_RUN_NOWAIT);
+    curl_loop_add(&crowd.transfers[0]);
+    run_until_finished(3);
+    assert_int_equal(crowd.failed, 2);
+    close(crowd.peers[0]);
+}
+
+static void test_idle_connections_can_expire_in_the_turn_of_a_failure(void **state)
+{
+    (void)state;
+    add_failure_beside_idle_connection();
+    usleep(STALL_US);
+    assert_transfers_continue_without_connections();
+}
+
+static void want_a_file(uv_timer_t *timer)
+{
+    crowd.sockets.wanted_count = 1;
+    socket_share_trim(&crowd.sockets);
+    uv_close((uv_handle_t *)timer, NULL);
+}
+
+static void test_idle_connections_can_yield_in_the_turn_of_a_failure(void **state)
+{
+    (void)state;
+    uv_timer_t timer;
+    add_failure_beside_idle_connection();
+    uv_timer_init(&crowd.loop, &timer);
+    uv_timer_start(&timer, want_a_file, 0, 0);
+    assert_transfers_continue_without_connections();
+}
+
+static void test_transfers_fail_only_while_libcurl_cannot_start(void **state)
+{
+    crowd.multi_fails = true;
+    run_until_finished(REQUESTS);
+    assert_int_equal(crowd.failed, REQUESTS);
+    crowd.multi_fails = false;
+    crowd.finished = crowd.failed = 0;
+    for (int i = 0; i < REQUESTS; i++)
+        curl_loop_add(&crowd.transfers[i]);
+    test_responses_are_spread_over_turns(state);
+}
+
 #define CROWD_TEST(test) cmocka_unit_test_setup_teardown(test, open_crowd, close_crowd)
 
 int main(void)
@@ -238,6 +316,9 @@ int main(void)
         CROWD_TEST(test_work_on_finished_transfers_is_spread_over_turns),
         CROWD_TEST(test_an_unwatched_socket_fails_one_transfer),
         CROWD_TEST(test_waiting_transfers_can_be_removed),
+        CROWD_TEST(test_idle_connections_can_expire_in_the_turn_of_a_failure),
+        CROWD_TEST(test_idle_connections_can_yield_in_the_turn_of_a_failure),
+        CROWD_TEST(test_transfers_fail_only_while_libcurl_cannot_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
