@@ -26,6 +26,7 @@ struct crowd {
     struct socket_share sockets;
     struct curl_transfer transfers[REQUESTS];
     uv_check_t check;
+    uv_timer_t timer;
     unsigned turns;
     unsigned turns_busy; /* Turns in which libcurl worked. */
     unsigned last_turn;
@@ -287,10 +288,9 @@ static void want_a_file(uv_timer_t *timer)
 static void test_idle_connections_can_yield_in_the_turn_of_a_failure(void **state)
 {
     (void)state;
-    uv_timer_t timer;
     add_failure_beside_idle_connection();
-    uv_timer_init(&crowd.loop, &timer);
-    uv_timer_start(&timer, want_a_file, 0, 0);
+    uv_timer_init(&crowd.loop, &crowd.timer);
+    uv_timer_start(&crowd.timer, want_a_file, 0, 0);
     assert_transfers_continue_without_connections();
 }
 
