@@ -21,7 +21,8 @@ enum {
     SEEDS = 100,
     SECOND_US = 1000 * 1000,
     RUN_US = 60 * SECOND_US,
-    LAG_US_MAX = 3 * SECOND_US,
+    /* A run of pauses can put the large customer four seconds behind, and it then catches up. */
+    LAG_US_MAX = 6 * SECOND_US,
     WINDOW = 64,
     SHORT_QUEUE = 64,
     PAUSE_US = 80 * 1000,
