@@ -235,6 +235,30 @@ static void test_two_changes_come_in_one_message(void **state)
     replica_free(replica);
 }
 
+/* Otherwise a leader on thin lines would step down before a large entry has arrived. */
+static void test_a_part_of_the_leaders_entry_is_answered_like_a_heartbeat(void **state)
+{
+    (void)state;
+    struct replica *replica = start(3, 7);
+    struct raft_append_entries_result result = {0};
+    struct raft_message message = append_of(7, 1, 1, 0);
+    replica_receive(replica, 6000, 10, &message, &stamp, NULL);
+    drain(replica, &result);
+    for (uint64_t now_ms = 6200; now_ms < 16000; now_ms += 200) {
+        result.term = 0;
+        replica_tick(replica, now_ms);
+        assert_int_equal(replica_status(replica).leader_id, 10);
+        replica_receiving(replica, now_ms, 11);
+        drain(replica, &result);
+        assert_int_equal(result.term, 0);
+        replica_receiving(replica, now_ms, 10);
+        drain(replica, &result);
+        assert_int_equal(result.term, 7);
+        assert_int_equal(result.rejected, 0);
+    }
+    replica_free(replica);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +268,7 @@ int main(void)
         cmocka_unit_test(test_a_vote_holds_back_no_more_than_it_must),
         cmocka_unit_test(test_what_was_cut_is_never_acknowledged),
         cmocka_unit_test(test_two_changes_come_in_one_message),
+        cmocka_unit_test(test_a_part_of_the_leaders_entry_is_answered_like_a_heartbeat),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
