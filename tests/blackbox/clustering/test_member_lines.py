@@ -6,6 +6,7 @@ only because it is large.
 
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -99,11 +100,29 @@ def test_a_follower_behind_a_thin_line_keeps_its_leader(network, wired):
 
 @slow
 def test_a_leader_whose_lines_are_all_thin_stays_and_commits(network, wired):
+    """For two seconds no heartbeat arrives either, so parts of the entry must stand in for them."""
     leader = wired.wait_leader()
     term = wired.told_by(leader)["term"]
-    for follower in wired.followers():
-        network.throttle(wired.id_of(follower), "512kbit")
-    leader.publish("x" * 900_000)
+    ports = {wired.id_of(follower): follower.raft_port for follower in wired.followers()}
+    for host in ports:
+        # TCP takes a round trip to repair a loss, and that must be well below the election timeout.
+        network.throttle(host, "512kbit", queue="100ms")
+
+    def carry(length):
+        goals = {host: network.carried(host) + length for host in ports}
+        wait_until(
+            lambda: published.done() or all(network.carried(host) > goals[host] for host in ports),
+            "the entry is on its way",
+        )
+
+    with ThreadPoolExecutor(1) as pool:
+        published = pool.submit(leader.publish, "x" * 900_000)
+        carry(64_000)
+        for host, port in ports.items():
+            network.starve(host, port, wired.id_of(leader))
+        carry(128_000)
+        network.heal()
+        published.result()
     assert wired.told_by(leader)["term"] == term
 
 

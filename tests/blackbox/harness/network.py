@@ -28,11 +28,13 @@ table inet cut {
     set silenced { type ipv4_addr; }
     set narrowed { type ipv4_addr; }
     set closed { type ipv4_addr . inet_service; }
+    set starved { type ipv4_addr . inet_service; }
     chain input {
         type filter hook input priority 0; policy accept;
         ip saddr @silenced drop
         ip saddr @narrowed meta length > 1200 drop
         ip saddr . tcp dport @closed drop
+        ip saddr . tcp dport @starved meta length < 1400 drop
     }
 }
 """
@@ -115,8 +117,12 @@ class Network:
         pairs = ", ".join(f"{self.address(other)} . {port}" for other in others)
         self._nft(host, f"add element inet cut closed {{ {pairs} }}")
 
+    def starve(self, host, port, other):
+        """Only full packets from the other reach this port, as if they crowded out the rest."""
+        self._nft(host, f"add element inet cut starved {{ {self.address(other)} . {port} }}")
+
     def heal(self):
-        sets = ("silenced", "narrowed", "closed")
+        sets = ("silenced", "narrowed", "closed", "starved")
         for host in self.hosts:
             self._nft(host, "; ".join(f"flush set inet cut {name}" for name in sets))
 
