@@ -148,6 +148,8 @@ def test_leader_whose_store_hangs_gives_way(cluster, receiver, writers):
     """What it can no longer apply it can no longer acknowledge."""
     leader = cluster.wait_leader()
     leader.strike("stall", "/data/store/")
+    # Publishing goes on until a second commit is due, and with few messages each takes 30 s.
+    leader.wait_stalled()
     cluster.wait_leader(among=cluster.others(leader))
     writers.wait_count(8)
     wait_until(lambda: leader.has_said(STORE_HANGS), "it says why")
