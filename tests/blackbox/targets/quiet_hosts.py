@@ -32,6 +32,7 @@ class Host:
 
     def __init__(self, tls, header="", **address):
         self.header = header
+        self.body = ""
         self.status_of = lambda _connection: 200
         self.used = []  # The connection of each request, numbered from 1.
         self.flagged = 0
@@ -53,8 +54,8 @@ class Host:
                     self.flagged += "maybe-duplicate: true" in request[0]
                     if (status := self.status_of(number)) is None:
                         return
-                    head = f"HTTP/1.1 {status} X\r\n{self.header}content-length: 0\r\n\r\n"
-                    connection.sendall(head.encode())
+                    headers = f"{self.header}content-length: {len(self.body)}\r\n"
+                    connection.sendall(f"HTTP/1.1 {status} X\r\n{headers}\r\n{self.body}".encode())
         finally:
             del self.open[number]
 
