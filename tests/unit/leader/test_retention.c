@@ -5,10 +5,11 @@
 #include "base/bounds.h"
 #include "src/leader/retention.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/pause.h"
 
 #include <stdio.h>
 
-enum { LARGE = 1, SMALL = 2, MANY = 200000, STEP_MS = 20, SWEEP_MS = 5000 };
+enum { LARGE = 1, SMALL = 2, MANY = 200000, HELD = 5000, STEP_MS = 20, SWEEP_MS = 5000 };
 
 static struct fixture fixture;
 static struct encoder entry;
@@ -234,6 +235,56 @@ static void test_a_delay_does_not_interrupt_a_sweep_of_many_topics(void **state)
     assert_int_equal(kept(LAST), 0);
 }
 
+/* Gives the small topic old messages, and two publishers that are past them. Pauses the second. */
+static void pause_past_old_messages(const char *who, const char *reason)
+{
+    const struct command_pause pause = {
+        .publisher_id = 3, .paused = true, .reason = slice_text(reason)};
+    encode_messages(&entry, now_ms, SMALL, HELD, "1");
+    for (int i = 0; i < 2; i++) {
+        const struct command_publisher_create create = {
+            .topic_id = SMALL,
+            .from_now = true,
+            .options = fixture_publisher(i == 0 ? "http://b" : "http://c")};
+        command_publisher_create_encode(&entry, now_ms, &create);
+    }
+    size_t begun = entry.length;
+    command_pause_encode(&entry, now_ms, &pause);
+    command_sign(&entry, begun, &(struct author){.who = slice_text(who)});
+    apply();
+}
+
+static void test_a_restores_pause_holds_old_messages_until_it_ends(void **state)
+{
+    (void)state;
+    pause_past_old_messages(RESTORED_AUTHOR, RESTORED_REASON);
+    assert_in_range(run_for(60000), 1, 2 * (60000 / SWEEP_MS + 1));
+    assert_int_equal(kept(SMALL), HELD);
+    command_pause_encode(&entry, now_ms, &(struct command_pause){.publisher_id = 3});
+    apply();
+    run_for(3 * (uint64_t)SWEEP_MS);
+    assert_int_equal(kept(SMALL), 0);
+}
+
+static void test_a_full_disk_ends_the_hold(void **state)
+{
+    (void)state;
+    pause_past_old_messages(RESTORED_AUTHOR, RESTORED_REASON);
+    run_for(60000);
+    retention.disk_full = true;
+    run_for(3 * (uint64_t)SWEEP_MS);
+    assert_int_equal(kept(SMALL), 0);
+}
+
+static void test_a_persons_pause_holds_nothing_whatever_its_reason(void **state)
+{
+    (void)state;
+    assert_false(token_name_is_valid(slice_text(RESTORED_AUTHOR)));
+    pause_past_old_messages("acme", RESTORED_REASON);
+    run_for(3 * (uint64_t)SWEEP_MS);
+    assert_int_equal(kept(SMALL), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -249,6 +300,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_retention_is_long_only_if_every_limit_is, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_delay_does_not_interrupt_a_sweep_of_many_topics,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_restores_pause_holds_old_messages_until_it_ends,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_full_disk_ends_the_hold, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_persons_pause_holds_nothing_whatever_its_reason,
                                         set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
