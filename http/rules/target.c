@@ -162,25 +162,6 @@ const char *target_read_or_pull(struct slice text, struct arena *arena, struct t
 }
 
 /* A user name without a password may be a token, so it is masked. */
-struct slice target_masked(struct slice url, struct arena *arena)
-{
-    struct slice rest = url;
-    (void)endpoint_take_scheme(&rest);
-    size_t length = endpoint_authority_length(rest);
-    const uint8_t *at = length == 0 ? NULL : memrchr(rest.data, '@', length);
-    if (at == NULL)
-        return url;
-    const uint8_t *colon = memchr(rest.data, ':', (size_t)(at - rest.data));
-    const uint8_t *secret = colon == NULL ? rest.data : colon + 1;
-    struct encoder out = {0};
-    encoder_bytes(&out, slice_of(url.data, (size_t)(secret - url.data)));
-    encoder_bytes(&out, slice_text("***"));
-    encoder_bytes(&out, slice_of(at, url.length - (size_t)(at - url.data)));
-    struct slice masked = arena_copy(arena, encoder_slice(&out));
-    encoder_close(&out);
-    return masked;
-}
-
 bool target_password_is_masked(struct slice url)
 {
     struct arena arena = {0};

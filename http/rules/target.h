@@ -13,6 +13,7 @@
 
 #include "base/memory.h"
 #include "base/slice.h"
+#include "storage/model/target_place.h"
 
 #include <stdbool.h>
 
@@ -27,9 +28,7 @@ const char *target_read(struct slice text, struct arena *arena, struct target *r
 /* Does the same for the target of a publisher, which may also be pull://NAME/PATH. */
 const char *target_read_or_pull(struct slice text, struct arena *arena, struct target *ret);
 
-/* Returns the URL as it may be shown: with "***" for its password. */
-struct slice target_masked(struct slice url, struct arena *arena);
-/* Returns whether the URL has that mask for its password. */
+/* Returns whether the URL has the mask of target_masked() for its password. */
 bool target_password_is_masked(struct slice url);
 
 #endif

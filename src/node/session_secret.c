@@ -11,7 +11,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-enum { SECRET_BYTES = 32 };
+enum { SECRET_BYTES = SEAL_KEY_SIZE };
 
 /* False: there is no such file, or it has another length. */
 static bool read_secret(const char *path, uint8_t secret[SECRET_BYTES])
@@ -42,7 +42,7 @@ static void make_secret(const char *path, uint8_t secret[SECRET_BYTES])
 }
 
 void session_secret_load(const struct settings *settings, const struct cluster_secrets *secrets,
-                         struct session_keys *keys)
+                         const struct seal_keys *seal_keys, struct session_keys *keys)
 {
     char path[PATH_MAX];
     uint8_t secret[SECRET_BYTES];
@@ -52,8 +52,14 @@ void session_secret_load(const struct settings *settings, const struct cluster_s
         return;
     }
     snprintf(path, sizeof path, "%.4000s/session-key", settings->data_dir);
-    if (!read_secret(path, secret))
+    const struct seal_key *key = seal_keys_find(seal_keys, seal_keys->first);
+    if (key != NULL) {
+        memcpy(secret, key->session, sizeof secret);
+        /* Older copies of the disk have it, so it must not come into use again. */
+        (void)unlink(path);
+    } else if (!read_secret(path, secret)) {
         make_secret(path, secret);
+    }
     session_keys_set(keys, slice_of(secret, sizeof secret), slice_of(NULL, 0));
     explicit_bzero(secret, sizeof secret);
 }

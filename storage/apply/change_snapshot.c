@@ -1,6 +1,8 @@
 /* Takes snapshots of what a command changes. model/audit.h has their formats. */
 #include "base/client_certificate.h"
 #include "storage/apply/change_log.h"
+#include "storage/model/feature_level.h"
+#include "storage/model/target_place.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/position.h"
 
@@ -27,6 +29,8 @@ static int snapshot_topic(struct store *store, const struct change_subject *subj
     struct topic_row row = topic->row;
     struct encoder fields = {0};
     topic_options_mask(&masked);
+    if (store->level >= FEATURE_LEVEL_ORIGIN_MASK)
+        masked.origin_host = target_masked(masked.origin_host, &store->arena);
     topic_options_encode(&fields, &masked);
     row.options = encoder_slice(&fields);
     topic_row_encode(out, &row);

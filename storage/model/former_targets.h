@@ -12,7 +12,7 @@
 /* Returns the list after a change of the options at this time. It keeps BOUND_FORMER_TARGETS, and
  * masks them all once the target is a secret. */
 struct slice former_targets_change(struct slice list, const struct publisher_options *old,
-                                   const struct publisher_options *new, uint64_t now_ms,
+                                   const struct publisher_options *new, bool moves, uint64_t now_ms,
                                    struct arena *arena);
 /* Removes the oldest one from the list. Returns false at its end. */
 bool former_targets_next(struct slice *list, uint64_t *ret_until_ms, struct slice *ret_target);

@@ -61,3 +61,30 @@ struct slice target_place(struct slice url, struct arena *arena)
     encoder_close(&out);
     return text;
 }
+
+struct slice target_password(struct slice url)
+{
+    (void)endpoint_take_scheme(&url);
+    size_t length = endpoint_authority_length(url);
+    const uint8_t *at = length == 0 ? NULL : memrchr(url.data, '@', length);
+    if (at == NULL)
+        return slice_of(NULL, 0);
+    const uint8_t *colon = memchr(url.data, ':', (size_t)(at - url.data));
+    const uint8_t *begin = colon == NULL ? url.data : colon + 1;
+    return slice_of(begin, (size_t)(at - begin));
+}
+
+struct slice target_masked(struct slice url, struct arena *arena)
+{
+    struct slice password = target_password(url);
+    struct encoder out = {0};
+    if (password.data == NULL)
+        return url;
+    size_t before = (size_t)(password.data - url.data);
+    encoder_bytes(&out, slice_of(url.data, before));
+    encoder_bytes(&out, slice_text("***"));
+    encoder_bytes(&out, slice_after(url, before + password.length));
+    struct slice masked = arena_copy(arena, encoder_slice(&out));
+    encoder_close(&out);
+    return masked;
+}

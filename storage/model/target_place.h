@@ -15,6 +15,11 @@
  * target_read() (http/rules/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);
 
+/* Returns the URL's password, or its user if it has none. Without either, the data is NULL. */
+struct slice target_password(struct slice url);
+/* Returns the URL as it may be shown: with "***" for its password. */
+struct slice target_masked(struct slice url, struct arena *arena);
+
 /* Removes one byte from the text, which must not be empty. *ret_escaped says that it was written as
  * %XX. */
 uint8_t target_next_byte(struct slice *text, bool *ret_escaped);

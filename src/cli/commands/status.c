@@ -59,6 +59,20 @@ static void show_compression(const json_t *cluster)
     encoder_close(&text);
 }
 
+static void show_secrets(const json_t *cluster)
+{
+    const json_t *secrets = json_object_get(cluster, "secrets");
+    struct encoder key = {0};
+    if (secrets == NULL)
+        return;
+    if (json_is_string(json_object_get(secrets, "key")))
+        value_format(&key, VALUE_NAME, json_object_get(secrets, "key"));
+    printf("%-14s  %s%s; records that wait: %lld\n", "secrets",
+           key.length > 0 ? "encrypted with key " : "not encrypted", encoder_text(&key),
+           json_count_of(secrets, "waiting_records"));
+    encoder_close(&key);
+}
+
 /* ---- Deliveries ---- */
 
 /* Prints "NAME VALUE", and the command with details unless the value is 0 or empty. */
@@ -215,6 +229,7 @@ static void show_cluster(const struct invocation *invocation, struct client *cli
         show_deliveries(invocation, client, local);
         show_retention(data);
         show_compression(data);
+        show_secrets(data);
         printf("%-14s  %lld%s\n", "feature level", json_count_of(data, "level"),
                json_is_true(json_object_get(data, "level_held")) ? ", held" : "");
     } else {
