@@ -7,6 +7,12 @@ new_seeds_of_the_law_of_pull() {
             build-release/tests/delivery_test_pull_law
 }
 
+new_seeds_of_the_law_of_replays() {
+    build release delivery_test_replay_law &&
+        POSTOFFICE_SEEDS=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
+            build-release/tests/delivery_test_replay_law
+}
+
 fixed_seeds_of_the_laws() {
     build release delivery_test_laws &&
         POSTOFFICE_SEEDS=1-200 build-release/tests/delivery_test_laws
@@ -25,6 +31,7 @@ suite_simulation() {
             simulate release --script "$script" --seeds 200 --from "$POSTOFFICE_SEED"
     done
     step "new seeds of the law of pull" new_seeds_of_the_law_of_pull
+    step "new seeds of the law of replays" new_seeds_of_the_law_of_replays
 }
 
 suite_blackbox() {

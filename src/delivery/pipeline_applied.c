@@ -39,6 +39,7 @@ static void batch_settled(struct pipeline *pipeline, uint32_t batch, uint64_t no
             pipeline_due_at(pipeline, slot->withdrawn ? now_ms : slot->outcome.next_attempt_ms);
             expiry_note_slot(pipeline, slot, now_ms);
         }
+        replay_note_settled(pipeline, slot);
         sequence_settled(pipeline, slot, now_ms);
         slots_release(&pipeline->slots, slot);
     }

@@ -80,20 +80,25 @@ static bool due_may_come(const struct pipeline *pipeline, uint64_t now_ms)
 static bool probe_with_new(struct pipeline *pipeline, uint64_t now_ms,
                            struct pipeline_effects *effects)
 {
+    uint32_t before = pipeline->slots.window;
     unpark_step(pipeline, 1, now_ms, effects);
-    if (unpark_is_busy(pipeline))
-        return true;
-    pipeline_grant(pipeline, 1, now_ms, effects);
-    return effects->grant.examined > 0 ||
+    bool unparks = unpark_is_busy(pipeline);
+    if (!unparks)
+        pipeline_grant(pipeline, 1, now_ms, effects);
+    pipeline->passed += pipeline->slots.window - before;
+    return unparks || effects->grant.examined > 0 ||
            (pipeline->feed.ahead.count == 0 && !pipeline_waits_for_messages(pipeline));
 }
 
 /* Without a connection no message is to blame, and a retry leaves no further record in the store. */
 void outage_probe(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects)
 {
+    const struct prefetch_queue *due = &pipeline->retries.due;
+    bool replay_waits = due->count > 0 && pipeline->passed == 0 &&
+                        replay_takes_turns(pipeline, prefetch_queue_at(due, 0));
     bool prefers_retry =
         pipeline->controller.breaker.untried_ms != 0
-            ? untried_retry_may_come(&pipeline->retries)
+            ? untried_retry_may_come(&pipeline->retries) && !replay_waits
             : attempt_had_no_connection(cause_of(pipeline)) && due_may_come(pipeline, now_ms);
     if (prefers_retry || !probe_with_new(pipeline, now_ms, effects))
         pipeline_propose_due(pipeline, 1, now_ms, effects);

@@ -171,6 +171,8 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     effects->due_count = most;
     effects->due = (struct due_range){.upto_ms = now_ms, .in_order = sequence_may_wait(pipeline)};
     retries->replan.read_ms = retries->untried.read_ms = 0;
+    if (replay_reads_unsent(pipeline, &effects->due))
+        return;
     if (untried) {
         effects->due.untried = true;
         effects->due.from_ms = retries->untried.read_ms = retries->untried.from_ms;
@@ -197,6 +199,7 @@ void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetc
     else if (pipeline->expiry.reads)
         expiry_note_retry(pipeline, 0, 0);
     pipeline->expiry.reads = false;
+    replay_take_due(pipeline, is_current && code == 0, messages, count);
     if (!is_current)
         return; /* pipeline_decided() has set a time for the next read. */
     if (code != 0) {

@@ -147,16 +147,22 @@ void sequence_break(struct pipeline *pipeline, const struct slot *slot)
         next->behind = true;
 }
 
+bool sequence_has_waiting(const struct pipeline *pipeline, const struct slot *slot)
+{
+    if (!slot->ordered || pipeline->order.waits == 0 || !sequence_may_wait(pipeline))
+        return false;
+    const struct order_key *entry = order_find(&pipeline->order, slot->key);
+    return pipeline->options.ordering != ORDERING_KEY || slot->key == 0 ||
+           (entry != NULL && entry->waits > 0);
+}
+
 void sequence_settled(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
-    const struct order *order = &pipeline->order;
-    if (!slot->ordered || order->waits == 0 || !sequence_may_wait(pipeline))
+    if (!slot->ordered || pipeline->order.waits == 0 || !sequence_may_wait(pipeline))
         return;
     /* A sweep has passed over the messages behind it while it was open. */
     if (!slot->withdrawn && slot->outcome.state != DELIVERY_RETRYING)
         expiry_note_retry(pipeline, 0, now_ms + SWEEP_MS_MIN);
-    const struct order_key *entry = order_find(order, slot->key);
-    if (pipeline->options.ordering != ORDERING_KEY || slot->key == 0 ||
-        (entry != NULL && entry->waits > 0))
+    if (sequence_has_waiting(pipeline, slot))
         pipeline_due_at(pipeline, now_ms);
 }
