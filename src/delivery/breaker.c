@@ -82,6 +82,24 @@ void breaker_succeeded(struct breaker *breaker, uint32_t most, uint32_t others, 
     }
 }
 
+void breaker_answered(struct breaker *breaker, const struct attempt *attempt, uint32_t most,
+                      uint32_t others, uint64_t now_ms)
+{
+    struct circuit *circuit = &breaker->circuit;
+    if (!breaker_is_open(breaker)) {
+        breaker_succeeded(breaker, most, others, now_ms);
+        return;
+    }
+    /* A whole backlog may be rejected, and only the first answer is news for the log. */
+    if (circuit->failures == 0 && circuit->error.status == attempt->status)
+        return;
+    circuit->failures = 0;
+    circuit->step = 0;
+    circuit->next_probe_ms = now_ms;
+    copy_error(breaker, attempt);
+    move(breaker, CIRCUIT_OPEN, now_ms);
+}
+
 static bool may_cost_message(const struct attempt *error, const struct publisher_options *options)
 {
     return options->guarantee == AT_MOST_ONCE && attempt_may_have_arrived(error);
@@ -137,6 +155,9 @@ void breaker_failed(struct breaker *breaker, const struct publisher_options *opt
     struct circuit *circuit = &breaker->circuit;
     bool was_open = breaker_is_open(breaker);
     circuit->failures++;
+    /* The target has answered since it opened, so this outage is only beginning. */
+    if (was_open && circuit->failures <= BREAKER_FAILURES)
+        move(breaker, CIRCUIT_OPEN, now_ms);
     /* Requests that were sent before it opened are no probes. */
     if (was_open ? !probe : circuit->failures < BREAKER_FAILURES)
         return;

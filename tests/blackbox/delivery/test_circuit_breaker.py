@@ -3,7 +3,7 @@
 import pytest
 
 from node import wait_until
-from receiver import Reply, fail
+from receiver import Reply, fail, ok
 from steps.delivery import DEFAULTS, circuits
 
 pytestmark = pytest.mark.sanitize
@@ -67,3 +67,58 @@ def test_a_target_that_returns_is_found_before_the_next_probe(node, receiver):
     receiver.up()
     node.wait_backlog(publisher)
     assert sorted(receiver.counts()) == list(range(1, 21))
+
+
+@pytest.mark.parametrize("status", [400, 413, 422, 429, 409])
+def test_only_a_success_closes_the_circuit(node, new_receiver, status):
+    receiver = new_receiver(fail(502))
+    node.topic()
+    publisher = node.publisher(receiver.url, dead_statuses=[409])["id"]
+    node.publish_many(range(30))
+    wait_until(lambda: circuits(node), "the circuit opens")
+    answered = []
+    receiver.behaviour = lambda request: answered.append(request) or Reply(status)
+    wait_until(lambda: len(answered) >= 4, "the target has answered four probes")
+    assert node.publisher_state(publisher)["state"] == "circuit_open"
+    assert len(circuits(node)) == 1
+    receiver.behaviour = ok
+    node.wait_state(node.publish("good")["id"], "delivered")
+    wait_until(lambda: len(circuits(node)) == 2, "the circuit closes")
+
+
+@pytest.mark.parametrize("how", ["retry", "replay"])
+def test_sending_one_bad_message_again_never_opens_the_circuit(node, new_receiver, how):
+    receiver = new_receiver(fail(500))
+    node.topic()
+    publisher = node.publisher(receiver.url, max_attempts=1)["id"]
+    bad = node.publish("bad")["id"]
+    again = f"/api/messages/{bad}/retry" if how == "retry" else f"/api/publishers/{publisher}/replay"
+    for count in range(1, 8):
+        receiver.wait_requests(count)
+        wait_until(lambda: node.publisher_state(publisher)["dead"] or circuits(node), "it fails")
+        assert not circuits(node)
+        assert node.post(again, {"state": "dead"} if how == "replay" else None).status < 300
+
+
+def test_cloudflares_statuses_are_an_outage_with_a_known_outcome(node, new_receiver):
+    statuses = [521, 522, 523, 525, 526, 530]
+    receiver = new_receiver(lambda request: Reply(int(request.path.rsplit("/", 1)[1])))
+    node.topic()
+    down = [node.publisher(f"{receiver.url}/{status}", max_attempts=2, guarantee="at_most_once")["id"]
+            for status in statuses]
+    dead = node.publisher(f"{receiver.url}/dead/521", dead_statuses=[521])["id"]
+    taken = node.publisher(f"{receiver.url}/taken/530", success_statuses=[530])["id"]
+    node.publish(1)
+
+    def states():
+        return [node.publisher_state(each) for each in down]
+
+    wait_until(lambda: all(each["state"] == "circuit_open" or each["dead"] for each in states()),
+               "each has opened its circuit or given up")
+    assert [(each["dead"], each["ambiguous"]) for each in states()] == [(0, 0)] * len(statuses)
+    receiver.behaviour = ok
+    for each in (*down, dead, taken):
+        node.wait_backlog(each)
+    assert [each["delivered"] for each in states()] == [1] * len(statuses)
+    assert (node.publisher_state(dead)["dead"], node.publisher_state(taken)["delivered"]) == (1, 1)
+    assert not any(request.marked for request in receiver.arrived())
