@@ -7,7 +7,7 @@ import re
 import signal
 
 from node import wait_until
-from receiver import fail
+from receiver import Reply, fail
 from steps.access import basic, bearer
 from steps.monitoring import lines_of
 
@@ -148,3 +148,34 @@ def test_moved_away(new_node):
         lines_of(node.log())
     finally:
         moved.unlink()
+
+
+def test_a_failure_at_debug_says_who_was_blamed_and_what_followed(new_node, new_receiver):
+    node = new_node("--log-format=json", "--log-level=debug")
+    answers = iter([200, 422, 429, 429, *[502] * 5])
+    receiver = new_receiver(lambda _request: Reply(next(answers, 200)))
+
+    def failures():
+        whole = node.log().rpartition("\n")[0]
+        return [line for line in lines_of(whole) if line["message"] == "an attempt failed"]
+
+    node.topic()
+    publisher = node.publisher(receiver.url, max_in_flight=1)["id"]
+    node.publish_many(range(10))
+    node.wait_backlog(publisher)
+    wait_until(lambda: len(failures()) == 8, "each failure is logged")
+    lines = failures()
+    told = [(line["status"], line["blamed"], line["failures_in_a_row"], line["breaker_before"],
+             line["breaker"]) for line in lines]
+    assert told == [
+        (422, "message", 0, "closed", "closed"),
+        *[(429, "load", 0, "closed", "closed")] * 2,
+        (502, "message", 1, "closed", "closed"),
+        *[(502, "target", count, "closed", "closed") for count in (2, 3, 4)],
+        (502, "target", 5, "closed", "open"),
+    ]
+    assert (lines[0]["window"], lines[-1]["window"]) == (1, 0)
+    receiver.behaviour = fail(429)
+    node.publish_many(range(100))
+    wait_until(lambda: any(line["pace_per_minute_before"] == 0 < line["pace_per_minute"]
+                           for line in failures()[8:]), "a line shows that the pace begins")
