@@ -332,6 +332,7 @@ static int walk_next(struct walk *walk, uint64_t before, struct error *error)
                                &walk->content, error);
     if (rc != 0)
         return rc;
+    walk->recovery->log_id = walk->content.header.log_id;
     rc = walk_segment(walk, error);
     free(walk->content.bytes);
     return rc == 0 ? note_segment(walk, error) : rc;

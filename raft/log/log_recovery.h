@@ -11,6 +11,7 @@
 struct log_recovery {
     struct positions positions;
     struct log_found found;
+    uint64_t log_id; /* As the last segment that was read has it. */
     /* The newest segment with records, and where the next record goes. */
     uint64_t segment;
     struct segment_cursor cursor;

@@ -29,6 +29,12 @@ void old_log_close(struct old_log *old)
         close(old->directory);
 }
 
+uint64_t old_log_reach(const struct old_log *old, uint64_t applied_index)
+{
+    const struct positions *positions = &old->found.positions;
+    return positions->base_index <= applied_index ? positions_last(positions) : 0;
+}
+
 struct log_base old_log_base(const struct old_log *old, uint64_t index)
 {
     const struct log_found *found = &old->found.found;

@@ -16,6 +16,8 @@ struct old_log {
 int old_log_open(const struct data_dir *dir, uint64_t log_id, uint64_t applied_index,
                  struct old_log *old, struct error *ret_fault);
 void old_log_close(struct old_log *old);
+/* Returns the last readable entry, or 0 if a gap separates the log from the store. */
+uint64_t old_log_reach(const struct old_log *old, uint64_t applied_index);
 
 /* Returns the log's state after this entry, or after its last. The configuration is borrowed. */
 struct log_base old_log_base(const struct old_log *old, uint64_t index);
