@@ -18,7 +18,8 @@ enum member_state {
     MEMBER_JOINING,       /* Asks to be added, and fetches a snapshot. */
     MEMBER_REMOVED,       /* Waits for an invitation. */
     /* Has a cluster of its own, but --initial-cluster names others. It opens its log once they
-     * are all reached and empty: otherwise two clusters could serve side by side. */
+     * are all reached and empty: otherwise two clusters could serve side by side. A
+     * restored or recovered node waits here by the rule of cluster_rivals.c. */
     MEMBER_GROWING,
     /* The node has a log. */
     MEMBER_ACTIVE,

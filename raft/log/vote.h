@@ -36,7 +36,8 @@ struct vote {
     uint64_t log_id; /* Random; the segments carry it too. */
     uint32_t node_id;
     uint32_t incarnation; /* 1 for initial members; random for a node that joins. */
-    /* This node's random part of the log id (bootstrap.h); 0: it started alone. */
+    /* This node's random part of the log id (bootstrap.h); 0: it started alone, or was
+     * restored. After `postoffice recover` it is the log id of the former cluster. */
     uint64_t nonce;
     /* The longest time for which a leader may rely on this node not voting: an election timeout,
      * which may have been longer before a restart. 0: not recorded. */

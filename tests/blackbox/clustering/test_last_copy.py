@@ -143,7 +143,8 @@ def test_a_state_set_aside_outlives_another_cluster(cluster):
     assert done.returncode == 0, done
     behind.start(wait=False)
     wait_until(lambda: full.ready() and payloads(full) == {"all have it"}, "it joins")
-    assert full.stop() == 0
+    for node in (full, behind):  # Two recovered nodes do not serve side by side.
+        assert node.stop() == 0
     kept = full.directory.parent / f"{full.directory.name}-kept"
     shutil.move(full.directory / "set-aside", kept)
     shutil.rmtree(full.directory)
