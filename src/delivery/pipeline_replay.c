@@ -39,7 +39,7 @@ bool replay_reads_unsent(struct pipeline *pipeline, struct due_range *range)
         return false;
     retries->unsent.is_searched = retries->unsent.is_read = true;
     range->from_ms = retries->unsent.from_ms;
-    range->untried = true;
+    range->unsent = true;
     return true;
 }
 
