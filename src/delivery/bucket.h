@@ -3,7 +3,7 @@
  * The bucket fills at the rate and holds the tokens of a 25th of a second, at least one. So
  * requests are spread over the second, and no second has more than the rate plus a twentieth,
  * though a request may go out some milliseconds after it has taken its token.
- * Thread: the loop; plain data. */
+ * Thread: one at a time; plain data. */
 #ifndef POSTOFFICE_DELIVERY_BUCKET_H
 #define POSTOFFICE_DELIVERY_BUCKET_H
 

@@ -1,49 +1,65 @@
 #include "descriptors.h"
 
 #include "base/bounds.h"
+#include "base/processors.h"
 
+#include <sys/param.h>
 #include <sys/resource.h>
 
 enum {
-    IDLE = 80, /* An idle member of five, with the first HTTP threads. */
+    IDLE = 80, /* An idle member of five, with the first HTTP threads and one sender thread. */
     RESERVED = IDLE + BOUND_FILES_LEFT_BY_TARGETS,
     RESERVED_THREADS = 4,
     PER_HTTP_THREAD = 6,
+    PER_SENDER_THREAD = 10, /* Those of libuv, libcurl and c-ares. */
+    SENDER_THREADS_MAX = 8, /* By default. */
     SHARE_MIN = 8,
 };
 
-static uint32_t reserved(uint32_t http_threads)
+static uint32_t least_for(uint32_t http_threads, uint32_t sender_threads)
 {
     uint32_t more = http_threads > RESERVED_THREADS ? http_threads - RESERVED_THREADS : 0;
-    return RESERVED + PER_HTTP_THREAD * more;
+    return RESERVED + PER_HTTP_THREAD * more + PER_SENDER_THREAD * (sender_threads - 1) +
+           2 * SHARE_MIN;
 }
 
-static struct rlimit limit_now(void)
+/* Further threads take at most a tenth of the spare descriptors, so the default never makes a limit
+ * too low. */
+static uint32_t default_sender_threads(uint32_t http_threads, rlim_t limit)
+{
+    uint32_t least = least_for(http_threads, 1);
+    uint32_t processors = processors_count();
+    rlim_t affordable = 1 + (limit > least ? limit - least : 0) / 10 / PER_SENDER_THREAD;
+    return (uint32_t)MIN(MIN(processors, SENDER_THREADS_MAX), affordable);
+}
+
+static rlim_t raise_limit(void)
 {
     struct rlimit limit = {.rlim_cur = 1024, .rlim_max = 1024};
     getrlimit(RLIMIT_NOFILE, &limit);
-    return limit;
-}
-
-int descriptors_raise_limit(uint32_t http_threads, struct error *error)
-{
-    uint32_t least = reserved(http_threads) + 2 * SHARE_MIN;
-    struct rlimit limit = limit_now();
+    rlim_t before = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &limit);
-    limit = limit_now();
-    if (limit.rlim_cur >= least)
-        return 0;
-    return error_set(error, ERR_INVALID,
-                     "the limit of open files is %u: raise it to at least %u (ulimit -n)",
-                     (unsigned)limit.rlim_cur, least);
+    return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : before;
 }
 
-uint32_t descriptors_share(uint32_t http_threads, uint32_t most)
+int descriptors_divide(const struct settings *settings, struct descriptors *ret_descriptors,
+                       struct error *error)
 {
-    rlim_t limit = limit_now().rlim_cur;
-    rlim_t half = limit > reserved(http_threads) ? (limit - reserved(http_threads)) / 2 : 0;
-    if (half < SHARE_MIN)
-        return SHARE_MIN;
-    return half < most ? (uint32_t)half : most;
+    rlim_t limit = raise_limit();
+    uint32_t sender_threads = settings->sender_threads != 0
+                                  ? settings->sender_threads
+                                  : default_sender_threads(settings->http_threads, limit);
+    uint32_t least = least_for(settings->http_threads, sender_threads);
+    if (limit < least)
+        return error_set(error, ERR_INVALID,
+                         "the limit of open files is %u: raise it to at least %u (ulimit -n)",
+                         (unsigned)limit, least);
+    *ret_descriptors = (struct descriptors){.sender_threads = sender_threads,
+                                            .half = SHARE_MIN + (limit - least) / 2};
+    return 0;
+}
+
+uint32_t descriptors_share(const struct descriptors *descriptors, uint32_t most)
+{
+    return (uint32_t)MIN(descriptors->half, most);
 }

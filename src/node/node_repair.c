@@ -40,7 +40,7 @@ void node_repair(struct node *node)
     if (!is_only_member(node))
         return;
     LOG_WARN("store", "the store is being repaired", FIELD_TEXT("reason", found.reason));
-    long_start_begin(node_http_options(node->settings));
+    long_start_begin(node_http_options(node));
     if (offline_store_repair(&node->dir, &report, &error) != 0) {
         node->has_bad_pages = error.code == ERR_NO_SPACE && report.page_faults > 0;
         LOG_ERROR(
@@ -94,7 +94,7 @@ int node_check_pages(struct node *node, struct error *error)
         pages = 0;
     } else if (again && node->repair != REPAIR_DONE) {
         LOG_WARN("store", "the process has crashed twice; checking all pages of the store");
-        long_start_begin(node_http_options(node->settings));
+        long_start_begin(node_http_options(node));
         index_distrust_directory(node->dir.index);
         pages = PAGES_ALL;
     }

@@ -4,11 +4,12 @@
 #ifndef POSTOFFICE_TARGETS_TARGET_KINDS_H
 #define POSTOFFICE_TARGETS_TARGET_KINDS_H
 
+#include "pull_target.h"
 #include "src/delivery/target.h"
 
-/* Owns both targets. */
+/* Owns the three targets, and borrows `pull`. */
 struct delivery_target *target_kinds_new(struct delivery_target *http,
                                          struct delivery_target *pubsub,
-                                         struct delivery_target *link);
+                                         struct delivery_target *link, struct pull_target *pull);
 
 #endif

@@ -29,10 +29,11 @@ struct request {
     uint32_t publisher_id;
     uint64_t started_ms;
     struct attempt attempt;
-    uint64_t retry_after_ms; /* Retry-After; 0: none. */
-    uint64_t index;          /* The last entry that its sender had applied. */
-    bool stale;              /* Its connection was being closed. */
-    uint64_t receipt;        /* Of a request that a poll has fetched; 0: it was sent. */
+    uint64_t retry_after_ms;      /* Retry-After; 0: none. */
+    uint64_t index;               /* The last entry that its sender had applied. */
+    bool stale;                   /* Its connection was being closed. */
+    struct permit_issuer *issuer; /* A reference, if a sender thread would send it; or NULL. */
+    uint64_t receipt;             /* Of a request that a poll has fetched; 0: it was sent. */
 };
 
 static void drop(struct event *event)
@@ -40,6 +41,8 @@ static void drop(struct event *event)
     struct request *request = (struct request *)event;
     for (uint32_t i = 0; i < request->count; i++)
         shared_message_unref(request->sends[i].shared);
+    if (request->issuer != NULL)
+        permit_issuer_unref(request->issuer);
 }
 
 static void report(const struct request *request, enum target_end end, uint64_t hold_until_ms)
@@ -241,6 +244,18 @@ static bool may_go_out(struct node *node, const struct delivery_send *send)
                                   node_wall_ms(node));
 }
 
+/* A sender thread knows only the lease and the permit, which must refuse whatever the leader does. */
+static void check_refusal(struct node *node, const struct request *request)
+{
+    const struct permit *permit = &request->sends[0].permit;
+    uint64_t now_ms = node_wall_ms(node);
+    if (request->issuer != NULL && leadership_may_send(node->leadership, 0, 0) &&
+        permit_is_valid(permit, now_ms) && permit_take_token(permit, now_ms))
+        oracle_violate(
+            node->world, "publisher %u: a permit lets position %lu go, which node %u holds back",
+            request->publisher_id, (unsigned long)request->sends[0].shared->position, node->id);
+}
+
 static void receive(struct request *request, enum receiver_mode mode);
 
 static void on_sending(struct event *event)
@@ -258,6 +273,7 @@ static void on_sending(struct event *event)
     for (uint32_t i = 0; i < request->count; i++) {
         if (may_go_out(node, &request->sends[i]))
             continue;
+        check_refusal(node, request);
         node->requests--;
         report(request, TARGET_NOT_SENT, 0);
         event_drop(event);
@@ -317,6 +333,10 @@ void receivers_send(struct node *node, const struct delivery_send *send)
     receivers->filling = send->rest > 0 ? request : NULL;
     if (send->rest > 0)
         return;
+    if (send->options->type == PUBLISHER_HTTP && !send->check) {
+        request->issuer = send->permit.issuer;
+        permit_issuer_ref(request->issuer);
+    }
     request->event.run = on_sending;
     request->event.drop = drop;
     request->publisher_id = send->publisher_id;

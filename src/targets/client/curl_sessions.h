@@ -3,7 +3,7 @@
  *
  * libcurl's cache cannot be emptied. So each session carries a stamp as its "session id context",
  * which OpenSSL never sends, and an outdated one is dropped when its handshake begins.
- * Thread: the loop. */
+ * Thread: that of its loop. */
 #ifndef POSTOFFICE_TARGETS_CURL_SESSIONS_H
 #define POSTOFFICE_TARGETS_CURL_SESSIONS_H
 

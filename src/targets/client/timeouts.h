@@ -1,6 +1,6 @@
 /* timeouts.h - the time-outs of many requests on one timer of libuv.
  *
- * Times are those of clock_ms(). Thread: the loop. */
+ * Times are those of clock_ms(). Thread: that of its loop. */
 #ifndef POSTOFFICE_TARGETS_TIMEOUTS_H
 #define POSTOFFICE_TARGETS_TIMEOUTS_H
 

@@ -1,5 +1,5 @@
 /* token_call.h - a request for a token, and the body of its answer.
- * Thread: the loop. */
+ * Thread: that of its loop. */
 #ifndef POSTOFFICE_TARGETS_TOKEN_CALL_H
 #define POSTOFFICE_TARGETS_TOKEN_CALL_H
 

@@ -523,6 +523,22 @@ static void test_large_payloads_are_filtered_by_readers(void **state)
     free(text);
 }
 
+/* Its message may have expired meanwhile. */
+static void test_a_permit_from_a_doubted_clock_ends_when_the_clock_is_trusted(void **state)
+{
+    struct fixture *fixture = *state;
+    take_over(fixture);
+    leadership_trust_clock(fixture->leadership, 0);
+    publish(fixture, 1);
+    grant(fixture);
+    const struct permit permit = fixture->sent.permit;
+    assert_true(permit_is_valid(&permit, 10));
+    leadership_trust_clock(fixture->leadership, 1000);
+    leadership_run(fixture->leadership, 10);
+    assert_false(permit_is_valid(&permit, 10));
+    assert_int_equal(fixture->recalls, 1);
+}
+
 /* ---- Transfer ---- */
 
 static void test_open_deliveries_end_first(void **state)
@@ -605,6 +621,7 @@ int main(void)
         WITH_LEADER(test_results_of_an_earlier_epoch_are_dropped),
         WITH_LEADER(test_a_new_publisher_reads_from_the_store),
         WITH_LEADER(test_large_payloads_are_filtered_by_readers),
+        WITH_LEADER(test_a_permit_from_a_doubted_clock_ends_when_the_clock_is_trusted),
         WITH_LEADER(test_open_deliveries_end_first),
         WITH_LEADER(test_draining_is_limited),
         WITH_LEADER(test_deliveries_continue_without_a_successor),

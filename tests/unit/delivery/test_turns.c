@@ -2,8 +2,11 @@
  * with the publishers of another topic. */
 #include "world.h"
 
+#include "src/delivery/scheduler_internal.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
+#include <sys/param.h>
 
 #include <cmocka.h>
 
@@ -123,12 +126,81 @@ static void test_deletions_cost_no_other_publisher_its_turn(void **state)
     }
 }
 
+/* ---- A sender thread that begins less in a turn than the scheduler could hand over ---- */
+
+enum { LARGE_BYTES = 512 * 1024, BEGUN_BYTES = 1024 * 1024, WIDE = 60 };
+
+static struct {
+    void (*send)(void *context, const struct delivery_send *send); /* The world's. */
+    size_t queued_bytes;
+    size_t ahead_bytes; /* The queue's length when the healthy publisher's request entered it. */
+} slow_sender;
+
+static void enqueue(void *context, const struct delivery_send *send)
+{
+    if (send->publisher_id > WIDE)
+        slow_sender.ahead_bytes = slow_sender.queued_bytes;
+    slow_sender.queued_bytes += send->shared->size;
+    slow_sender.send(context, send);
+}
+
+static size_t queued_bytes(void *context)
+{
+    (void)context;
+    return slow_sender.queued_bytes;
+}
+
+static void turn_with_sender(struct world *world)
+{
+    turn(world);
+    slow_sender.queued_bytes -= MIN(slow_sender.queued_bytes, BEGUN_BYTES);
+}
+
+/* Returns the bytes in front of a small message that comes while a wide topic sends a large one. */
+static size_t bytes_ahead(bool counts_queue)
+{
+    static char large[LARGE_BYTES];
+    struct world world;
+    world_open_with(&world, 1, 8 * WORLD_PUBLISHERS);
+    world.steady = true;
+    uint32_t wide = world_topic(&world);
+    uint32_t small = world_topic(&world);
+    for (int i = 0; i < WIDE; i++)
+        world_publisher(&world, wide, 1, 100);
+    uint32_t healthy = world_publisher(&world, small, 1, 100);
+    world_settle(&world);
+    slow_sender.send = world.scheduler->port.send;
+    slow_sender.queued_bytes = 0;
+    world.scheduler->port.send = enqueue;
+    world.scheduler->port.unbegun_bytes = counts_queue ? queued_bytes : NULL;
+    world.payload = slice_of(memset(large, '1', sizeof large), sizeof large);
+    world_publish(&world, wide, 2);
+    for (int i = 0; i < 12; i++)
+        turn_with_sender(&world);
+    world.payload = slice_text("");
+    world_publish(&world, small, 1);
+    for (int turns = 0; world_sends(&world, healthy) == 0; turns++) {
+        assert_true(turns < TURNS_MAX);
+        turn_with_sender(&world);
+    }
+    world_close(&world);
+    return slow_sender.ahead_bytes;
+}
+
+static void test_a_wide_topic_of_large_messages_fills_no_queue_in_front_of_others(void **state)
+{
+    (void)state;
+    assert_true(bytes_ahead(true) <= BOUND_TURN_BYTES + 2 * LARGE_BYTES);
+    assert_true(bytes_ahead(false) > 2 * BOUND_TURN_BYTES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_publisher_does_not_wait_behind_the_crowds_of_other_topics),
         cmocka_unit_test(test_a_topic_of_many_publishers_does_not_wait_behind_many_busy_topics),
         cmocka_unit_test(test_deletions_cost_no_other_publisher_its_turn),
+        cmocka_unit_test(test_a_wide_topic_of_large_messages_fills_no_queue_in_front_of_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

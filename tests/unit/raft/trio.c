@@ -130,6 +130,7 @@ void trio_open(struct trio *trio, unsigned number)
     struct cluster_options options = trio->options;
     options.directory = member->directory;
     options.node_id = number + 1;
+    options.lease_until_ms = &member->lease_until_ms;
     options.address = options.listen = member->address;
     member->last_index = 0;
     member->entries = 0;

@@ -21,6 +21,7 @@ struct trio_member {
     int reservation; /* A socket that holds its port. */
     bool closed;
     uint64_t leading_term;
+    _Atomic uint64_t lease_until_ms;
     unsigned leadings;
     unsigned deposed;
     unsigned failed;

@@ -1,0 +1,26 @@
+/* closings.h - limits how many https connections are closed after failure statuses, because each
+ * costs a handshake; without I/O.
+ *
+ * Publishers that keep failing take turns, and together use half of the rate. That leaves the rest
+ * to those that fail for the first time. Times are milliseconds that never run back.
+ * Thread: any. */
+#ifndef POSTOFFICE_TARGETS_CLOSINGS_H
+#define POSTOFFICE_TARGETS_CLOSINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { TLS_CLOSINGS_PER_SECOND = 40 };
+
+/* Zeroed at first. Private. */
+struct closings {
+    _Atomic uint64_t due_ms;       /* When the closings so far are paid off. */
+    _Atomic uint64_t last_turn_ms; /* The latest turn that a publisher has booked. */
+};
+
+/* Returns whether one more connection may be closed now, and counts it. */
+bool closings_take(struct closings *closings, uint64_t now_ms);
+/* Books the turn of a publisher that keeps failing, and returns its time. */
+uint64_t closings_book_turn(struct closings *closings, uint64_t earliest_ms);
+
+#endif
