@@ -1,7 +1,7 @@
 """What a delivery costs if many https endpoints each get a message now and then. Needs root.
 
-Each endpoint has a name, a topic and a publisher that signs, with default options. One nginx serves
-them all, with its default keep-alive, TLS 1.3 and an ECDSA chain.
+Each endpoint has a name, an address, a topic and a publisher that signs, with default options. One
+nginx serves them all, with its default keep-alive, TLS 1.3 and an ECDSA chain.
 """
 
 import argparse
@@ -10,6 +10,7 @@ import json
 import os
 import random
 import resource
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -17,6 +18,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 from unittest import mock
 
 from backlog import PAYLOAD_BYTES, wait_for_port, wait_until_drained
@@ -28,8 +30,22 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/blackbox/harnes
 from name_server import OVERLAY, NameServer  # noqa: E402
 from router import Router, inside  # noqa: E402
 
-SIZES = {"1000": 1000, "10000": 10_000}
-PARTS = [*SIZES, "rate"]
+
+class Setting(NamedTuple):
+    title: str
+    size: int
+    shares_address: bool = False
+    directives: str = ""  # For nginx.
+
+
+ROWS = {
+    "1000": Setting("1,000", 1000),
+    "10000": Setting("10,000", 10_000),
+    "one-address": Setting("1,000 at one address", 1000, shares_address=True),
+}
+FORGETFUL = Setting("200", 200, directives="keepalive_timeout 0; ssl_session_tickets off;")
+PARTS = [*ROWS, "rate", "full"]
+ROUNDS = 5
 PER_SECOND = 50
 WARM_SECONDS = 60  # Longer than a connection lingers.
 BATCHES_PER_SECOND = 10
@@ -43,8 +59,8 @@ http {{
     log_format resumed $ssl_session_reused;
     access_log {own}/handshakes resumed if=$is_first;
     server {{
-        listen 127.0.0.1:{port} ssl backlog=4096;
-        ssl_protocols TLSv1.3;
+        listen {port} ssl backlog=4096;
+        ssl_protocols TLSv1.3; {directives}
         ssl_certificate {place}/chain.pem; ssl_certificate_key {place}/leaf.key;
         return 200;
     }}
@@ -70,12 +86,15 @@ def make_chain(place: Path) -> None:
 class Vendor:
     """A node, and its customers' nginx."""
 
-    def __init__(self, stack: contextlib.ExitStack, node: Node, place: Path, size: int):
+    def __init__(self, stack: contextlib.ExitStack, node: Node, place: Path, setting: Setting):
+        size = setting.size
         self.node, self.size = node, size
         self._chance = random.Random(1)
         port = free_port()
         configuration = node.place / "nginx.conf"
-        configuration.write_text(NGINX.format(own=node.place, place=place, port=port))
+        configuration.write_text(
+            NGINX.format(own=node.place, place=place, port=port, directives=setting.directives)
+        )
         nginx = subprocess.Popen(["/usr/sbin/nginx", "-e", "stderr", "-c", str(configuration)])
         stack.callback(nginx.wait)
         stack.callback(nginx.kill)
@@ -130,10 +149,21 @@ class Vendor:
         wait_until_drained(self.node)
         return count >= per_second * (passed - 0.5)
 
+    def drain_rate(self) -> float:
+        """Sends five messages to each endpoint, and returns the deliveries a second."""
+        began = time.monotonic()
+        self.publish(5 * list(range(self.size)))
+        wait_until_drained(self.node)
+        return 5 * self.size / (time.monotonic() - began)
+
+
+def address_of(number: int, setting: Setting) -> str:
+    return "127.0.0.1" if setting.shares_address else f"127.1.{number // 250}.{number % 250 + 1}"
+
 
 @contextlib.contextmanager
 def vendors(
-    arguments: argparse.Namespace, binaries: list[Path], size: int
+    arguments: argparse.Namespace, binaries: list[Path], setting: Setting
 ) -> Iterator[list[Vendor]]:
     with contextlib.ExitStack() as stack:
         place = Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -142,25 +172,26 @@ def vendors(
         make_chain(place)
         router = stack.enter_context(contextlib.closing(Router()))
         stack.enter_context(inside(router.site().namespace))
+        hosts = {f"h{n}.hooks.test": [address_of(n, setting)] for n in range(setting.size)}
         made = []
         for binary in binaries:
-            names = NameServer({f"h{n}.hooks.test": ["127.0.0.1"] for n in range(size)}, ttl=300)
+            names = NameServer(hosts, ttl=300)
             stack.callback(names.close)
             flags = [f"--target-ca={place}/root.pem", *arguments.flags]
             node = Node(binary, arguments.data_dir, flags)
             node.prefix = ("unshare", "--mount", "sh", "-c", OVERLAY, str(names.file))
             stack.callback(node.start().close)
-            made.append(Vendor(stack, node.begin(), place, size))
+            made.append(Vendor(stack, node.begin(), place, setting))
         with ThreadPoolExecutor() as pool:
             list(pool.map(Vendor.greet_all, made))
         yield made
 
 
-def print_costs(arguments: argparse.Namespace, binaries: list[Path], size: int) -> None:
+def print_costs(arguments: argparse.Namespace, binaries: list[Path], setting: Setting) -> None:
     """The programs run side by side, so that both see the same noise."""
-    with vendors(arguments, binaries, size) as made, ThreadPoolExecutor() as pool:
+    with vendors(arguments, binaries, setting) as made, ThreadPoolExecutor() as pool:
         rows = list(pool.map(lambda each: each.measure_costs(6 * arguments.seconds), made))
-    for title, row in zip([f"{size:,}", "the same with --against"], rows):
+    for title, row in zip([setting.title, "the same with --against"], rows):
         print("| {} | {:,.0f} | {:,.0f} | {:.2f} | {:.2f} | {:.0f} |".format(title, *row))
     if arguments.against:
         ratios = (f"{new / old:.2f}" if old else "" for new, old in zip(*rows))
@@ -170,10 +201,19 @@ def print_costs(arguments: argparse.Namespace, binaries: list[Path], size: int) 
 def highest_rate(arguments: argparse.Namespace, binary: Path) -> int:
     """Raises the rate by half, until the node falls behind twice in a row."""
     sustained, rate = 0, 2 * PER_SECOND
-    with vendors(arguments, [binary], SIZES["1000"]) as (vendor,):
+    with vendors(arguments, [binary], ROWS["1000"]) as (vendor,):
         while any(vendor.sustains(rate, arguments.seconds) for _ in range(2)):
             sustained, rate = rate, round(rate * 3 // 2, -1)
     return sustained
+
+
+def print_full_handshakes(arguments: argparse.Namespace, binaries: list[Path]) -> None:
+    """The programs take turns, because each needs all cores."""
+    with vendors(arguments, binaries, FORGETFUL) as made:
+        rounds = [[vendor.drain_rate() for vendor in made] for _ in range(ROUNDS)]
+    titles = [f"\n{FORGETFUL.title} endpoints without keep-alive or sessions get", "With --against:"]
+    for title, rates in zip(titles, zip(*rounds)):
+        print(f"{title} {statistics.median(rates):,.0f} full handshakes a second", flush=True)
 
 
 def bench(arguments: argparse.Namespace) -> None:
@@ -181,12 +221,14 @@ def bench(arguments: argparse.Namespace) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     parts = arguments.part or PARTS
     binaries = [each for each in (arguments.binary, arguments.against) if each]
-    if sizes := [SIZES[part] for part in parts if part in SIZES]:
+    if settings := [ROWS[part] for part in parts if part in ROWS]:
         print(f"\n{PER_SECOND} messages a second go to random https endpoints; for a delivery:\n")
         print("| endpoints | process µs | loop µs | handshakes | full ones | the node's MiB |")
         print("|---" * 6 + "|", flush=True)
-    for size in sizes:
-        print_costs(arguments, binaries, size)
+    for setting in settings:
+        print_costs(arguments, binaries, setting)
     if "rate" in parts:
         for title, binary in zip(["\n1,000 endpoints sustain", "With --against:"], binaries):
             print(f"{title} {highest_rate(arguments, binary):,} messages a second", flush=True)
+    if "full" in parts:
+        print_full_handshakes(arguments, binaries)
