@@ -138,7 +138,8 @@ static const char *remedy_of_failure(const struct publisher_view *view, const st
 static const char *remedy_of_pause(const struct publisher_view *view,
                                    const struct diagnosis *diagnosis)
 {
-    if (pause_cause(&view->publisher) == PAUSE_DISABLED)
+    if (pause_cause(&view->publisher) == PAUSE_DISABLED ||
+        pause_cause(&view->publisher) == PAUSE_SECRETS_LOST)
         return diagnosis->advice;
     return pause_cause(&view->publisher) == PAUSE_GONE
                ? "Delete the publisher, or resume it if the target wants messages after all."

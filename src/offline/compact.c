@@ -92,7 +92,8 @@ static int load(void *loader, struct slice bytes, struct error *error)
     return copy_loader_take(loader, bytes, error);
 }
 
-static int copy_store(const struct old_state *old, const char *directory, struct error *error)
+static int copy_store(const struct old_state *old, const char *directory, struct seal_ids *ret_keys,
+                      struct error *error)
 {
     struct copy_loader *loader = NULL;
     struct view *view = NULL;
@@ -104,6 +105,8 @@ static int copy_store(const struct old_state *old, const char *directory, struct
         rc = copy_send(view, clock_wall_ms(), slice_of(NULL, 0), load, loader, error);
     if (rc == 0)
         rc = copy_loader_finish(loader, error);
+    if (rc == 0)
+        *ret_keys = *copy_loader_keys(loader);
     view_end(view);
     copy_loader_free(loader);
     return error_wrap(error, rc, "copy the store");
@@ -134,7 +137,7 @@ static int make_state(const struct data_dir *dir, struct compaction *ret, struct
     if (rc == 0)
         rc = install_begin(dir, &paths, error);
     if (rc == 0)
-        rc = copy_store(&old, paths.store, error);
+        rc = copy_store(&old, paths.store, &ret->keys, error);
     if (rc == 0)
         rc = copy_log(&old, paths.log, error);
     if (rc == 0) {

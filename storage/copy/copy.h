@@ -73,6 +73,10 @@ const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader)
  * A store can be made of it in spite of an ERR_CORRUPT. */
 int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
+/* Returns the keys that the records so far need. It lives as long as the loader. */
+struct seal_ids;
+const struct seal_ids *copy_loader_keys(const struct copy_loader *loader);
+
 /* Verifies that nothing is missing, and syncs the store. Only then can store_open() open it.
  * Errors: ERR_CORRUPT if the stream was cut off. */
 int copy_loader_finish(struct copy_loader *loader, struct error *error);

@@ -2,6 +2,7 @@
  * is written last, after a sync; until then store_open() refuses the directory. */
 #include "storage/apply/meta.h"
 #include "storage/apply/row_check.h"
+#include "storage/apply/seal_ids.h"
 #include "storage/copy/copy_reader.h"
 #include "storage/db/environment.h"
 
@@ -19,6 +20,7 @@ struct copy_loader {
     size_t pending; /* Bytes since the last commit. */
     struct error failure;
     struct error undecoded; /* The first record that cannot be decoded. */
+    struct seal_ids keys;
     _Atomic uint64_t bytes;
     _Atomic uint64_t about;
     _Atomic uint64_t records;
@@ -48,6 +50,7 @@ static int store_record(void *context, enum database database, struct slice key,
     int rc = 0;
     if (loader->undecoded.code == 0)
         (void)row_check_alone(database, key, row, &loader->undecoded);
+    seal_ids_add_record(&loader->keys, database, key, row);
     if (loader->environment == NULL)
         return 0;
     if (loader->pending > 0 && loader->pending + value.length > COMMIT_BYTES)
@@ -144,6 +147,11 @@ int copy_loader_check(const struct copy_loader *loader, struct error *error)
     return loader->undecoded.code == 0
                ? 0
                : error_set(error, ERR_CORRUPT, "%s", loader->undecoded.text);
+}
+
+const struct seal_ids *copy_loader_keys(const struct copy_loader *loader)
+{
+    return &loader->keys;
 }
 
 /* Syncs the records, then writes `meta`, which makes them a store. */

@@ -15,6 +15,7 @@ static int verify_database(struct view *view, enum database database, struct ver
         report->bytes += cursor.key.length + cursor.content.length;
         if (database_replicated(database))
             state_hash_add(&report->hash, cursor.term);
+        seal_ids_add_record(&report->keys, database, cursor.key, cursor.content);
         rc = row_check(&cursor, &(uint64_t){0}, error);
         if (rc == 0)
             rc = cursor_next(&cursor, error);

@@ -2,12 +2,14 @@
 #ifndef POSTOFFICE_STORAGE_VERIFY_H
 #define POSTOFFICE_STORAGE_VERIFY_H
 
+#include "storage/apply/seal_ids.h"
 #include "storage/query/query.h"
 
 struct verify_report {
     uint64_t records;
     uint64_t bytes; /* Keys and contents. */
     struct state_hash hash;
+    struct seal_ids keys;
 };
 
 /* Reads every record, verifies its checksum, decodes it (row_check.h), and compares the sum of all

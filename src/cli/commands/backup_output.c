@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/json_write.h"
+#include "secrets_output.h"
 #include "src/cli/term/grid.h"
 
 #include <inttypes.h>
@@ -22,11 +23,13 @@ json_t *backup_json(const struct copy_loader *loader)
     const struct copy_head *head = copy_loader_head(loader);
     struct copy_progress progress = copy_loader_progress(loader);
     char time[TIME_TEXT_SIZE];
-    return json_pack("{s:I, s:I, s:s, s:s#, s:I, s:I, s:o}", "bytes", (json_int_t)progress.bytes,
-                     "records", (json_int_t)progress.records, "created_at",
-                     time_text(head->created_ms, time), "version", head->version.data,
-                     (int)head->version.length, "level", (json_int_t)head->level, "applied_index",
-                     (json_int_t)head->applied, "state_hash", state_hash_json(head->hash));
+    json_t *result = json_pack(
+        "{s:I, s:I, s:s, s:s#, s:I, s:I, s:o}", "bytes", (json_int_t)progress.bytes, "records",
+        (json_int_t)progress.records, "created_at", time_text(head->created_ms, time), "version",
+        head->version.data, (int)head->version.length, "level", (json_int_t)head->level,
+        "applied_index", (json_int_t)head->applied, "state_hash", state_hash_json(head->hash));
+    secrets_add_keys(result, copy_loader_keys(loader));
+    return result;
 }
 
 void object_print(const json_t *object, bool json)
