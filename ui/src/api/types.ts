@@ -2523,7 +2523,7 @@ export interface components {
          * @description The kind of problem.
          * @enum {string}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {string}
@@ -3325,6 +3325,8 @@ export interface components {
             store_bytes: number | null;
             /** @description The recent mean duration of an fsync of the log. */
             sync_ms: number | null;
+            /** @description The id of the first key in its `--secrets-key-file`, if it has one. */
+            secrets_key?: string;
             /** @description The progress of the snapshot that the member is downloading. */
             progress: {
                 /**
@@ -3413,6 +3415,16 @@ export interface components {
                  * @description About how many wait to be compressed.
                  */
                 waiting_messages: number;
+            };
+            /** @description Only while a member has a key in `--secrets-key-file`, or the store has encrypted secrets. */
+            secrets?: {
+                /** @description The id of the key that encrypts stored secrets; null if they are stored in plain text. */
+                key: string | null;
+                /**
+                 * Format: int64
+                 * @description How many topics and publishers have secrets that are not stored that way yet.
+                 */
+                waiting_records: number;
             };
             /** @description All voters and learners. */
             members: components["schemas"]["Member"][];

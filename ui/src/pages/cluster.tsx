@@ -135,6 +135,31 @@ function StoreLimit(props: { cluster: Cluster }) {
     )
 }
 
+function Secrets(props: { cluster: Cluster }) {
+    const { secrets, members } = props.cluster
+    if (secrets === undefined) return null
+    const others = members.filter((member) => member.url !== null && (member.secrets_key ?? null) !== secrets.key)
+    return (
+        <section aria-labelledby="secrets">
+            <div class="head">
+                <h2 id="secrets">Stored secrets</h2>
+            </div>
+            <dl class="facts">
+                <dt>Key</dt>
+                <dd>{secrets.key === null ? 'none: secrets are stored in plain text' : <code>{secrets.key}</code>}</dd>
+                <dt>Still to convert</dt>
+                <dd>{counted(secrets.waiting_records, 'record')}</dd>
+            </dl>
+            {others.map((member) => (
+                <p class="soft" key={member.id}>
+                    The first key of node {member.id} is <code>{member.secrets_key ?? 'none'}</code>.
+                </p>
+            ))}
+            {others.length === 0 ? null : <p class="soft">The key changes when all nodes have the same first key.</p>}
+        </section>
+    )
+}
+
 function Leaders() {
     const history = useResource<Page<Happened>>('api/history', { type: 'leader', limit: leadersShown }, {
         on: ['leader'],
@@ -289,6 +314,7 @@ export function ClusterPage() {
                                 </p>
                             </section>
                             <StoreLimit cluster={cluster} />
+                            <Secrets cluster={cluster} />
                             <div class="two">
                                 <Leaders />
                                 <section aria-labelledby="log">
