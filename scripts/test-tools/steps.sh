@@ -44,6 +44,7 @@ remember() { # $1: the function that runs them, $2: its build or files
     # shellcheck disable=SC2153 # No misspelling.
     declare -p TSAN_OPTIONS POSTOFFICE_{ARM64,SEED,SHAKE,SLOW,WEATHER,TEST_DEFAULTS,TEST_DATA} \
         POSTOFFICE_{IMAGE_LIBRARIES,KUBERNETES_TOOLS,MANIFESTS,PRESSED,RELEASE,RELEASED} \
+        POSTOFFICE_TEST_SECRETS_KEY \
         >"$report.variables" 2>/dev/null
 }
 

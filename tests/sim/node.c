@@ -487,6 +487,7 @@ void node_boot(struct node *node)
     node->seen_state = -1;
     trace(node->world, TRACE_BOOT, node->id, node->boot, node->disk.durable.last, node->disk.term);
     node_level_boot(node);
+    secrets_boot(node);
     node_join_boot(node);
     node_store_open(node);
     node->proposer = proposer_new(CROWD);

@@ -21,6 +21,7 @@
 #include "raft/cluster/cluster.h"
 #include "raft/cluster/sender.h"
 #include "raft/core/replica.h"
+#include "secrets.h"
 #include "src/delivery/leadership_transfer.h"
 #include "src/leader/purge.h"
 #include "src/leader/retention.h"
@@ -95,6 +96,7 @@ struct node {
     bool away;     /* It was removed: nobody starts it. */
     bool newcomer; /* It will join an existing cluster. */
     struct joining joining;
+    struct node_secrets secrets;
     enum damage damage;
     bool has_gap;             /* An entry of its log is unreadable, so others need a snapshot. */
     bool differs;             /* Its DAMAGE_RARE is a divergent state, which no scrub finds. */

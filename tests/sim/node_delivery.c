@@ -161,6 +161,7 @@ static void port_read(void *context, const struct delivery_read *what)
 static void port_send(void *context, const struct delivery_send *send)
 {
     struct delivery_send wrong = *send;
+    secrets_check_request(context, send->options);
     if (mutant_now == MUTANT_REPLAY_UNMARKED)
         wrong.replay_id = 0;
     if (mutant_now == MUTANT_BATCH_APART)

@@ -119,6 +119,7 @@ static void notify_applied(struct node *node, const struct entry *entry,
     struct slice rest = entry->payload;
     struct applied applied;
     for (uint32_t i = 0; i < count && applied_next(&rest, &results[i], arena, &applied); i++) {
+        secrets_open(node, &applied, arena);
         catalog_apply(node->catalog, &applied);
         leadership_apply(node->leadership, &applied, node_wall_ms(node));
     }
@@ -188,7 +189,8 @@ void node_apply(struct node *node, const struct entry *entry)
 
 void node_store_open(struct node *node)
 {
-    const struct store_options options = {.map_bytes = MAP_BYTES};
+    const struct store_options options = {.opener = seal_opener_of(&node->secrets.keys),
+                                          .map_bytes = MAP_BYTES};
     struct error error = {0};
     struct view *view = NULL;
     node->applying_end = &node->applying;

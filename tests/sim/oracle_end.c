@@ -77,7 +77,7 @@ bool oracle_is_settled(struct world *world, char *text, size_t size)
     else if (!ledger_is_purged(ledger))
         snprintf(text, size, "something is left of what was deleted");
     else
-        return all_settled(world, text, size);
+        return all_settled(world, text, size) && secrets_are_settled(world, text, size);
     return false;
 }
 

@@ -704,6 +704,8 @@ sim_script *sim_script_named(const char *name)
         return link_both_ways_run;
     if (strcmp(name, "compress") == 0)
         return compress_run;
+    if (strcmp(name, "secrets") == 0)
+        return secrets_run;
     if (strcmp(name, "pull") == 0)
         return pullers_run;
     return strcmp(name, "link") == 0 ? link_run : NULL;

@@ -19,6 +19,7 @@ void sim_run(const struct sim_options *options, struct sim_result *ret)
     faults_start(world);
     members_start(world);
     pullers_start(world);
+    secrets_start(world);
     world_run_until(world, world->timeline.now_ms +
                                dice_between(&world->dice, FAULTS_MS_LEAST, FAULTS_MS_MOST));
     if (!world_is_red(world))

@@ -21,8 +21,9 @@ struct sim_options {
     /* Of a centre: who gets its answers, and the commands of links that it has carried out. */
     link_answered *answered;
     void (*stored)(struct world *centre, const struct command *command);
-    bool pulls;      /* Most targets are pull:// (pullers.h). */
-    bool compresses; /* Leaders pack messages into blocks. */
+    bool pulls;       /* Most targets are pull:// (pullers.h). */
+    bool compresses;  /* Leaders pack messages into blocks. */
+    bool has_secrets; /* Secrets are encrypted with keys that change (secrets.h). */
 };
 
 /* Counters for the summary. */
@@ -44,6 +45,8 @@ struct sim_options {
     X(handed_over, "handovers drained and taken")                                                  \
     X(memberships, "memberships restated")                                                         \
     X(raised, "feature levels raised")                                                             \
+    X(rotated, "keys for secrets chosen")                                                          \
+    X(resealed, "records resealed")                                                                \
     X(emptied, "volumes lost")                                                                     \
     X(damaged, "disks damaged")                                                                    \
     X(found, "of these found")                                                                     \

@@ -34,6 +34,7 @@ struct world {
     bool members_change;      /* The membership changes. */
     bool is_lost;             /* Too many have lost their data; the run ends so. */
     uint32_t leaving;         /* The node that the operator is removing; 0: none. */
+    unsigned key_edition;     /* The file of keys that the operator is giving to all nodes. */
     struct node nodes[NODES_MAX];
     struct clients clients;
     struct receivers receivers;

@@ -17,6 +17,7 @@ MARKS = {
     "release_only": "not for a sanitized program",
     "on_disk": "its nodes have the real disk and segments of the default size",
     "large_entries": "its nodes have segments of the default size, which also limits an entry",
+    "no_key": "it expects plain secrets or gives its own keys: POSTOFFICE_TEST_SECRETS_KEY adds none",
     "long": "it takes half a minute or more, so it starts first",
     "cluster": "it has several members; set by itself where a test or fixture names Cluster",
 }
@@ -99,3 +100,4 @@ def pytest_runtest_setup(item):
     real = node.DEFAULTS or item.get_closest_marker("on_disk")
     node.DATA = None if real else os.environ.get("POSTOFFICE_TEST_DATA")
     node.SEGMENT_BYTES = None if real or item.get_closest_marker("large_entries") else "4MiB"
+    node.KEY_FILE = None if item.get_closest_marker("no_key") else node.KEY_FOR_ALL

@@ -1,0 +1,119 @@
+"""--without-secrets costs the secrets and no message, and nothing is sent or taken without them."""
+
+import time
+
+import pytest
+
+from node import wait_until
+from steps.access import patch
+from steps.cli import good, run_at
+from steps.clustering import recover
+from steps.delivery import verify
+from steps.encryption import Records, backup_bytes, give_keys, new_key, signing_secret, state, wait_key
+from steps.inbox import change, post
+from steps.metrics import scrape
+from steps.monitoring import wait_headline
+from steps.storage import restore, shown
+
+pytestmark = pytest.mark.no_key
+
+LOST = {
+    "signed": "headers, secret, bearer_token",
+    "basic": "basic_auth",
+    "hidden": "target",
+    "oauth": "oauth_client_secret",
+    "tls": "client_key",
+    "link": "bearer_token",
+}
+
+
+@pytest.fixture
+def lose_key(new_node, receiver, authority, tmp_path):
+    """Returns a node whose secrets were removed, its records, and a message that waits."""
+
+    def lose(how, *flags, **topic):
+        node = give_keys(new_node(start=False), tmp_path, new_key()).start()
+        records = Records(receiver, authority).create(node)
+        assert not topic or change(node, "orders", **topic).status == 200
+        receiver.down()
+        waiting = node.publish(1)["id"]
+        assert change(node, "idle", recovery_enabled=True).status == 200
+        (backup := tmp_path / "backup").write_bytes(backup_bytes(node))
+        node.kill()
+        receiver.up()
+        if how == "recover":
+            said = good(recover(node, "--without-secrets"))
+            assert "Publishers that have lost secrets: 6." in said and "must have" not in said
+            return give_keys(node, tmp_path).start(), records, waiting
+        copy = new_node(start=False)
+        summary = restore(backup, copy, "--without-secrets", *flags)
+        assert (summary["topics_without_secrets"], summary["publishers_without_secrets"]) == (2, 6)
+        assert "secrets_keys" not in summary
+        return copy.start(), records, waiting
+
+    return lose
+
+
+def reasons(node, records):
+    told = {name: node.publisher_state(identity) for name, identity in records.ids.items()}
+    return {name: each["state_reason"] for name, each in told.items() if not each["active"]}
+
+
+@pytest.mark.parametrize("how", [["restore"], ["restore", "--deliver"], ["recover"]], ids=" ".join)
+def test_nothing_is_sent_or_taken_until_there_are_new_secrets(lose_key, receiver, tmp_path, how):
+    node, records, waiting = lose_key(*how)
+    good(run_at(node, "publisher", "resume", "--reason", "restored"))
+    good(run_at(node, "publisher", "resume", "--host", f"{receiver.host}:{receiver.port}"))
+    assert reasons(node, records) == {name: f"secrets lost: {lost}" for name, lost in LOST.items()}
+    assert node.post(f"/api/publishers/{records.ids['plain']}/resume").status == 200
+    receiver.wait_messages([waiting])
+    assert state(node) is None
+    assert all(post(node, "in", secret=secret).status == 404 for secret in ("", "***", *records.inbox))
+    idle = shown(node, "idle")
+    assert (idle["origin_host"], idle["recovery_enabled"]) == (f"http://127.0.0.1:{receiver.port}/", False)
+    assert node.post(f"{records.path_of('hidden')}/resume").status == 409
+    assert patch(node, records.ids["hidden"], description="d", active=True).status == 409
+    assert {each.path for each in receiver.arrived()} == {"/hook/plain"}
+
+    assert node.stop() == 0
+    wait_key(give_keys(node, tmp_path, key := new_key()).start(), key)
+    secret = signing_secret()
+    assert patch(node, records.ids["signed"], secret=secret, active=True).status == 200
+    assert patch(node, records.ids["hidden"], target=f"{receiver.url}/new", active=True).status == 200
+    assert all(patch(node, records.ids[name], description="d").status == 200 for name in LOST)
+    receiver.wait_for(lambda requests: len({each.path for each in requests}) == 3, "both publishers")
+    sent = {each.path: each for each in receiver.arrived() if each.message_id == waiting}
+    assert set(sent) == {"/hook/plain", "/hook/signed", "/hook/new"}
+    signed = sent["/hook/signed"]
+    assert verify(signed, secret) and " " not in signed.headers["webhook-signature"]
+    assert "authorization" not in signed.headers and "x-key" not in signed.headers
+    assert change(node, "in", inbox="github", inbox_secret="new secret").status == 200
+    assert post(node, "in", secret="new secret").status == 200
+
+
+def halted(node):
+    return [name for name in scrape(node) if name.startswith("postoffice_publisher_halted{")]
+
+
+def test_the_pause_fires_the_alert_and_says_what_to_do(lose_key):
+    node, records, _ = lose_key("restore", "--deliver")
+    assert len(halted(node)) == 6 and all('reason="restored"' in name for name in halted(node))
+    assert "and only then resume it" in wait_headline(node, "publisher_paused")[1]
+    imitation = {"reason": "secrets lost: secret"}
+    assert node.post(f"{records.path_of('plain')}/pause", imitation).status == 200
+    assert len(halted(node)) == 6
+
+
+def test_the_pause_holds_retention(lose_key):
+    node, records, waiting = lose_key("restore", "--deliver", retention_seconds=1)
+    for identity in (records.ids[name] for name in ("plain", "basic", "hidden")):
+        assert node.delete(f"/api/publishers/{identity}").status == 204
+    assert node.post(f"/api/messages/{waiting}/discard").status == 200
+    time.sleep(1)  # The witness must be younger.
+    node.topic("witness", retention_seconds=1)
+    for _ in range(2):  # The second sweep has begun after the message was due.
+        node.publish(1, "witness")
+        wait_until(lambda: shown(node, "witness")["messages"] == 0, "retention has run")
+    assert shown(node)["messages"] == 1
+    assert node.post(f"{records.path_of('signed')}/resume").status == 200
+    wait_until(lambda: shown(node)["messages"] == 0, "the message is removed")
