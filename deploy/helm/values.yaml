@@ -23,6 +23,10 @@ replicas: 3
 # The Secret with the keys cluster-secret and tokens. Empty: NAME.
 existingSecret: ""
 
+# Encrypts stored secrets with the file secrets-key of that Secret. The chart never generates it: add
+# it yourself, and keep a copy. docs/security.md says how to rotate it, and how to switch this off.
+encryptSecrets: false
+
 # Neither can be changed in a StatefulSet that exists.
 storage:
   size: 20Gi

@@ -119,7 +119,7 @@ volumes of the release's name keep it, if Helm can see them.
   "monitoring" "enabled secret labels"
   "patches" "statefulSet container service serviceMonitor networkPolicy" }}
 {{- $others := list "global" "enabled" "fullnameOverride" "replicas"
-  "existingSecret" "resources" "openshift" "nodeSelector" "tolerations" "affinity"
+  "existingSecret" "encryptSecrets" "resources" "openshift" "nodeSelector" "tolerations" "affinity"
   "topologySpreadConstraints" "priorityClassName" "serviceAccountName" "podLabels" "podAnnotations"
   "customerDisableAfter" "customerHttpsOnly" "customerPortalName" "eventTypesConfigMap"
   "retentionMin" "compress" "definitionsConfigMap" "extraEnv" "extraVolumeMounts" "extraVolumes" }}

@@ -35,6 +35,9 @@
   {{- end }}
 - {name: POSTOFFICE_CLUSTER_SECRET_FILE, value: /secrets/cluster-secret}
 - {name: POSTOFFICE_API_TOKENS_FILE, value: /secrets/tokens}
+{{- if eq (toString .Values.encryptSecrets) "true" }}
+- {name: POSTOFFICE_SECRETS_KEY_FILE, value: /secrets/secrets-key}
+{{- end }}
 {{- if .Values.tls.enabled }}
 - {name: POSTOFFICE_CLUSTER_TLS_CERT, value: /cluster-tls/tls.crt}
 - {name: POSTOFFICE_CLUSTER_TLS_KEY, value: /cluster-tls/tls.key}

@@ -1,6 +1,7 @@
 /* Limits of topics and of the store: pages say what is near its limit, and what that causes. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { fileURLToPath } from 'node:url'
 import { until } from '../cluster.mjs'
 import { open, press, says, startCluster } from '../world.mjs'
 
@@ -50,6 +51,12 @@ test('the cluster page shows the store against its limit', async (t) => {
     await says(page, /The store uses 3\.\d+\sMiB of its limit of 16\sMiB/)
     const share = await page.getByLabel("Use of the store's limit").evaluate((meter) => meter.value / meter.max)
     assert.ok(share > 0.2 && share < 0.25)
+})
+
+test('the cluster page shows the key for stored secrets', async (t) => {
+    const key = fileURLToPath(new URL('../../../tests/blackbox/harness/secrets.key', import.meta.url))
+    const { cluster } = await startCluster(1, [`--secrets-key-file=${key}`])
+    await says(await open(t, cluster.nodes[0].url, 'cluster'), /Key\s+a27a3497a67f2b07\s+Still to convert\s+0\srecords/)
 })
 
 test('the cluster page shows what compression saves, and a topic says how it counts', async (t) => {
