@@ -92,7 +92,7 @@ def test_sending_one_bad_message_again_never_opens_the_circuit(node, new_receive
     node.topic()
     publisher = node.publisher(receiver.url, max_attempts=1)["id"]
     bad = node.publish("bad")["id"]
-    again = f"/api/messages/{bad}/retry" if how == "retry" else f"/api/publishers/{publisher}/replay"
+    again = f"/api/messages/{bad}/{how}" if how == "retry" else f"/api/publishers/{publisher}/{how}"
     for count in range(1, 8):
         receiver.wait_requests(count)
         wait_until(lambda: node.publisher_state(publisher)["dead"] or circuits(node), "it fails")
@@ -104,8 +104,8 @@ def test_cloudflares_statuses_are_an_outage_with_a_known_outcome(node, new_recei
     statuses = [521, 522, 523, 525, 526, 530]
     receiver = new_receiver(lambda request: Reply(int(request.path.rsplit("/", 1)[1])))
     node.topic()
-    down = [node.publisher(f"{receiver.url}/{status}", max_attempts=2, guarantee="at_most_once")["id"]
-            for status in statuses]
+    options = {"max_attempts": 2, "guarantee": "at_most_once"}
+    down = [node.publisher(f"{receiver.url}/{status}", **options)["id"] for status in statuses]
     dead = node.publisher(f"{receiver.url}/dead/521", dead_statuses=[521])["id"]
     taken = node.publisher(f"{receiver.url}/taken/530", success_statuses=[530])["id"]
     node.publish(1)

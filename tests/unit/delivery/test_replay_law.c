@@ -39,7 +39,8 @@ static struct run {
     enum answers answers;
     enum mutant mutant;
     uint32_t id;
-    uint32_t window; /* The most messages that may be in flight. */
+    uint32_t window;   /* The most messages that may be in flight. */
+    uint32_t delay_ms; /* The time that a new message takes longer than a replayed one. */
     bool is_paused;
     bool is_absent;
     struct request requests[CALLS_MAX];
@@ -71,13 +72,14 @@ bool __wrap_replay_reads_unsent(struct pipeline *pipeline, struct due_range *ran
 static void on_send(void *context, const struct delivery_send *send)
 {
     (void)context;
+    uint32_t ms = LATENCY_MS + (send->replay_id == 0 ? run.delay_ms : 0);
     assert_true(run.request_count < CALLS_MAX);
     run.requests[run.request_count++] = (struct request){.result = {.publisher_id = run.id,
                                                                     .token = send->token,
                                                                     .follows = send->follows,
                                                                     .rest = send->rest},
                                                          .is_replayed = send->replay_id != 0,
-                                                         .ends_ms = run.world.now_ms + LATENCY_MS};
+                                                         .ends_ms = run.world.now_ms + ms};
     run.replayed += send->replay_id != 0;
     run.tried += !run.is_tried[send->shared->position];
     run.is_tried[send->shared->position] = true;
@@ -139,10 +141,14 @@ static void tick(void)
     world_wait(world, TICK_MS);
     world_apply(world);
     world_finish_all(world);
-    while (run.request_count > 0 && run.requests[0].ends_ms <= world->now_ms) {
-        struct request first = run.requests[0];
-        memmove(run.requests, run.requests + 1, --run.request_count * sizeof first);
-        answer(first);
+    for (uint32_t i = 0; i < run.request_count;) {
+        const struct request request = run.requests[i];
+        if (request.ends_ms > world->now_ms) {
+            i++;
+            continue;
+        }
+        memmove(run.requests + i, run.requests + i + 1, (--run.request_count - i) * sizeof request);
+        answer(request);
     }
     if (run.kind == PULL)
         (void)scheduler_wake(world->scheduler, run.id, world->now_ms);
@@ -271,6 +277,35 @@ static void test_a_replay_and_a_backlog_share_the_requests(void **state)
     }
 }
 
+/* The pause withdraws a whole batch, whose messages the rate limit then sends one by one. The store
+ * hides the rest while one of them is open. */
+static void test_a_withdrawn_batch_passes_a_replay_in_parts(void **state)
+{
+    enum { COUNT = 8 };
+    struct world *world = &run.world;
+    (void)state;
+    for (uint32_t ticks = 0; ticks < 12; ticks++) {
+        run = (struct run){.kind = PUBSUB};
+        begin(1, (struct publisher_options){.max_in_flight = 2, .ordering = ORDERING_STRICT}, 0);
+        world_publish(world, TOPIC, COUNT);
+        for (uint32_t i = 0; i < ticks; i++)
+            tick();
+        world_pause(world, run.id, true);
+        for (uint32_t i = 0; i < 10; i++)
+            tick();
+        struct publisher_options slow = world->options[run.id];
+        slow.rate_limit_per_second = 1000;
+        run.delay_ms = 5 * LATENCY_MS;
+        world_update(world, run.id, &slow);
+        world_pause(world, run.id, false);
+        uint32_t most = REPLAYED / 2;
+        while (run.tried < REPLAYED + COUNT && run.replayed <= most)
+            tick();
+        assert_int_equal(run.tried, REPLAYED + COUNT);
+        world_close(world);
+    }
+}
+
 static void test_a_link_sends_its_replay_first(void **state)
 {
     (void)state;
@@ -300,6 +335,7 @@ int main(void)
         cmocka_unit_test(test_generated_replays_hold_no_new_message_back),
         cmocka_unit_test(test_the_law_breaks_for_each_kind_of_target_without_either_rule),
         cmocka_unit_test(test_a_replay_and_a_backlog_share_the_requests),
+        cmocka_unit_test(test_a_withdrawn_batch_passes_a_replay_in_parts),
         cmocka_unit_test(test_a_link_sends_its_replay_first),
     };
     if (getenv("POSTOFFICE_SEEDS") != NULL)
