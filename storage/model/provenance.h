@@ -40,6 +40,12 @@ uint64_t provenance_public_space(const struct provenance *provenance,
 /* Returns when the message was published, here or at its origin. */
 uint64_t message_published_ms(const struct message *message);
 
+/* Returns whether this is the message's origin id, or its public id where it was published. */
+bool provenance_has_id(const struct provenance *provenance, const struct message *message,
+                       uint64_t id_space, uint64_t id);
+/* Returns whether `site` is one of the names in `origin`, or several of them in a row. */
+bool provenance_has_site(const struct provenance *provenance, struct slice site);
+
 /* Returns a number that stands for one topic of one cluster, and of its copies. */
 uint64_t provenance_place(uint64_t id_space, struct slice topic);
 bool provenance_has_left(const struct provenance *provenance, uint64_t place);

@@ -29,8 +29,11 @@ struct message_query {
     struct failure_filter failure;
     struct slice key;
     const struct search_term *terms;
-    uint32_t term_count; /* At most BOUND_SEARCH_TERMS. */
-    struct slice text;   /* Substring of the payload. */
+    uint32_t term_count;   /* At most BOUND_SEARCH_TERMS. */
+    struct slice text;     /* Substring of the payload. */
+    struct slice site;     /* As for provenance_has_site(). */
+    uint64_t origin_space; /* The halves of an id for provenance_has_id(). */
+    uint64_t origin_id;
     uint64_t received_from_ms;
     uint64_t received_to_ms;
     uint64_t processed_from_ms;

@@ -3799,6 +3799,16 @@ export interface operations {
                  */
                 q?: string;
                 /**
+                 * @description Only messages that have come over a link from this site, or through it: one of the names in `link.origin`, or several in a row.
+                 * @example store-412
+                 */
+                site?: string;
+                /**
+                 * @description Only messages that have come over a link with this `link.origin_id` or `link.public_id`, which is the id that publishing returned at the site.
+                 * @example msg_aaaaaaaaaaaacaaaaaaaaaaaae
+                 */
+                origin_id?: string;
+                /**
                  * @description Only messages with these attributes: `attr.NAME=VALUE`, or `attr[NAME]=VALUE`.
                  * @example {
                  *       "kind": "created"

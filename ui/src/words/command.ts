@@ -12,6 +12,8 @@ const flags: Record<string, string> = {
     state: '-s',
     key: '-k',
     q: '-q',
+    site: '--site',
+    origin_id: '--origin-id',
     class: '--class',
     status: '--status',
     order: '--order',

@@ -49,6 +49,8 @@ export const qualifiers: Record<string, string> = {
     publisher: 'sent by this publisher: its id, or a part of its name',
     state: 'with a delivery in this state',
     key: 'with this ordering key',
+    site: 'sent by this site',
+    'origin-id': 'with this public id at its site',
     status: 'last failed with this status, such as 503',
     class: 'last failed with this kind of error, such as timeout',
     since: 'received from then on: 17:05, tuesday, 2026-12-15',
@@ -61,7 +63,7 @@ export const qualifiers: Record<string, string> = {
     '/': 'with this value in the payload: /customer/id:3',
 }
 
-const plain = new Set(['topic', 'key', 'status', 'class'])
+const plain = new Set(['topic', 'key', 'site', 'status', 'class'])
 const repeatable = new Set(['state'])
 
 /** Splits the text. Quotes keep blanks: key:"customer 3". */
@@ -114,7 +116,7 @@ export function isQualifier(name: string): boolean {
     return Object.hasOwn(qualifiers, name) || name.startsWith('attr.') || name.startsWith('/')
 }
 
-const isPublicId = (text: string): boolean => /^msg_[a-z2-7]+$/.test(text)
+export const isPublicId = (text: string): boolean => /^msg_[a-z2-7]+$/.test(text)
 
 /** Reads the id of a message, also with separators. */
 export function messageId(text: string): string | undefined {
@@ -185,6 +187,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         if (value === '') fault(`${name} needs a value.`)
         else if (name === 'id') words.push(token)
         else if (plain.has(name)) parameters.push([name, value])
+        else if (name === 'origin-id') parameters.push(['origin_id', value])
         else if (name === 'publisher') {
             if (/^\d+$/.test(value)) parameters.push(['publisher', value])
             else publisherNamed = value
@@ -239,6 +242,7 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
             return value === undelivered[0] ? ['state:undelivered'] : []
         }
         if (name.startsWith('field.')) return [`${name.slice(6)}:${quoted(value)}`]
+        if (name === 'origin_id') return [`origin-id:${quoted(value)}`]
         if (name === 'q') {
             // Without quotes it would open that message.
             if (isPublicId(value)) return [`"${value}"`]

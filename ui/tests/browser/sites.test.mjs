@@ -27,4 +27,22 @@ test('a link is made in the form, and the centre names its site', async (t) => {
     await says(topic, 'Sites that send to this topic')
     await says(topic, /anonymous\s+Active[^]*anonymous\s+Active/)
     await says(await open(t, centre, 'messages/1'), /anonymous, which received it/)
+
+    const idAtSite = async (id) => (await (await fetch(`${site}/api/messages/${id}`)).json()).data.public_id
+    const page = await open(t, centre, `messages/${await idAtSite(1)}`)
+    await page.waitForURL(/messages\/1$/)
+    await says(page, /anonymous, which received it/)
+    await page.goto(`${centre}/messages`)
+    for (const [text, said] of [
+        ['site:another', 'Nothing found'],
+        [`site:anonymous origin-id:${await idAtSite(1)}`, '1 message is shown'],
+    ]) {
+        const field = page.getByRole('combobox', { name: 'Search' })
+        await field.fill(text)
+        await field.press('Enter')
+        await says(page, said)
+        assert.equal(await field.inputValue(), text)
+    }
+    await page.goto(`${centre}/messages/msg_aaaaaaaaaaaacaaaaaaaaaaaae`)
+    await says(page, 'There is no message')
 })

@@ -1,0 +1,65 @@
+"""A centre finds a message by the id that its site returned, and by the site's name."""
+
+import json
+
+import pytest
+
+from link_line import guard, link, listed, token
+from node import wait_until
+from steps.access import command, new_token
+from steps.cli import good
+
+
+def publish(node, payload):
+    return node.post("/api/messages", {"topic": "sales", "payload": payload}).json()["public_id"]
+
+
+def found(node, query):
+    return sorted(json.loads(each["preview"]) for each in node.messages(query))
+
+
+@pytest.fixture
+def chain(new_node):
+    """A shop sends to a region, and that to a centre. Returns it, and the id of each sale."""
+    shop, region, centre = nodes = [new_node() for _ in range(3)]
+    for node in nodes:
+        node.topic("sales")
+    ids = {name: publish(node, name) for name, node in zip(("shop", "region", "centre"), nodes)}
+    link(shop, region.url, "sales", bearer_token=token(guard(region), "store-41"))
+    link(region, centre.url, "sales", bearer_token=token(guard(centre), "north"))
+    wait_until(lambda: len(listed(centre, "sales")) == 3, "the centre has all sales")
+    return centre, ids
+
+
+@pytest.mark.sanitize
+def test_a_search_finds_by_origin_id_and_by_whole_names_of_sites(chain):
+    centre, ids = chain
+    for query, wanted in [
+        (f"origin_id={ids['shop']}", ["shop"]),
+        (f"origin_id={ids['region']}&topic=sales", ["region"]),
+        (f"origin_id={ids['centre']}", []),
+        (f"origin_id={ids['region']}&site=store-41", []),
+        ("site=north", ["region", "shop"]),
+        ("site=store-41", ["shop"]),
+        ("site=north/store-41", ["shop"]),
+        *[(f"site={part}", []) for part in ("store-4", "tore-41", "nor", "north/", "/")],
+        *[(f"q={text}", []) for text in ("north", ids["shop"])],
+    ]:
+        assert found(centre, query) == wanted, query
+    for parameter in "site=", "origin_id=", "origin_id=1", "origin_id=msg_" + "a" * 26:
+        assert centre.get(f"/api/messages?{parameter}").status == 400
+    for flag in "--site=store-41", f"--origin-id={ids['shop']}":
+        page = json.loads(good(command(centre, "search", flag, "--json")))
+        assert [each["preview"] for each in page["data"]] == ['"shop"']
+
+
+def test_message_show_tries_the_origin_id_within_the_tokens_topics(chain):
+    centre, ids = chain
+    for name, identity in ids.items():
+        shown = json.loads(good(command(centre, "message", "show", identity, "--json")))
+        assert shown["data"]["payload"] == name
+    assert command(centre, "message", "erase", ids["shop"], "--yes").returncode == 1
+    centre.topic("other")
+    centre.token = new_token(centre, "outsider", "read", topics=["other"])
+    done = command(centre, "message", "show", ids["shop"])
+    assert done.returncode == 1 and "not found" in done.stderr and done.stdout == ""
