@@ -127,19 +127,26 @@ def test_a_laptop_and_a_worker_fetch_as_shown(machine, admin_token):
 
 
 @in_sandbox
-def test_a_shop_takes_a_topic_from_its_centre_as_shown(machine, admin_token):
-    *_, at_centre, at_shop = blocks("docs/pull.md")
-    centre = "http://127.0.0.1:4100"
-    machine.start(
-        "postoffice serve --api-tokens-file tokens --data-dir centre --listen 127.0.0.1:4100"
-        " --raft-listen 127.0.0.1:4101"
-    )
+def test_a_shop_sends_its_sales_and_then_takes_prices_as_shown(machine):
+    terminals, sales_at_centre, sales_at_shop, _ = blocks("docs/sites.md")
+    *_, prices_at_centre, prices_at_shop = blocks("docs/pull.md")
+    *_, (_, heard) = [machine.start(each) for each in terminals.splitlines()]
+    wait_ready(machine)
     wait_ready(machine, 4100)
-    as_admin = f"export POSTOFFICE_TOKEN={admin_token}\n"
-    there = f"{as_admin}export POSTOFFICE_URL={centre}\n"
-    token = machine.run(f"{there}{at_centre}echo $SITE_TOKEN").split()[-1]
-    at_shop = replace(at_shop, **{"https://postoffice.example": centre})
-    machine.start(f"{as_admin}SITE_TOKEN={token}\n{at_shop}")
-    machine.run(f"{there}postoffice send -t prices 199")
-    stored = f"{as_admin}postoffice search -t prices --json || true"
-    wait_until(lambda: '"origin":"centre"' in machine.run(stored), "the shop has the price")
+    recipes = f"{sales_at_centre}{sales_at_shop}{prices_at_centre}"
+    admin, pull = machine.run(f"{recipes}echo $POSTOFFICE_TOKEN $PULL_TOKEN").split()[-2:]
+
+    # On one machine, the shop has the port 4100.
+    shop, centre = "http://127.0.0.1:4100", "http://127.0.0.1:4000"
+    urls = {centre: shop, "https://postoffice.example": centre}
+    *set_up, forward = replace(prices_at_shop, **urls).splitlines()
+    kept = "echo $POSTOFFICE_TOKEN $POSTOFFICE_BEARER_TOKEN"
+    own, bearer = machine.run("\n".join([f"export POSTOFFICE_URL={shop}", *set_up, kept])).split()[-2:]
+    machine.start(f"export POSTOFFICE_BEARER_TOKEN={bearer} PULL_TOKEN={pull}\n{forward}")
+
+    at_shop = f"POSTOFFICE_TOKEN={own} POSTOFFICE_URL={shop} postoffice"
+    machine.run(f"POSTOFFICE_TOKEN={admin} postoffice send -t prices 199")
+    machine.run(f"{at_shop} send -t sales 4711")
+    stored = f"{at_shop} search -t prices --site centre --json"
+    wait_until(lambda: '"preview":"199"' in machine.run(stored), "the shop has the price")
+    wait_until(lambda: "\n4711" in heard() or " 4711" in heard(), "the centre has the sale")
