@@ -27,6 +27,9 @@ struct inbox {
     uint64_t own[INBOX_RESULTS];
     struct counts news;
     struct counts all;
+    struct {
+        uint64_t own, news, all;
+    } keyless;
     uint64_t taken_ms; /* 0: never, here and below. */
     uint64_t recent;   /* Refusals that count for TROUBLE_ONLY_REFUSES. */
     uint64_t last_refused_ms;
@@ -109,6 +112,14 @@ void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
     note(inbox, &counts, now_ms);
 }
 
+void inbox_watch_count_keyless(struct inbox_watch *watch, const struct topic *topic)
+{
+    struct inbox *inbox = inbox_of(watch, topic->id);
+    inbox->keyless.own++;
+    inbox->keyless.news++;
+    inbox->keyless.all++;
+}
+
 void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms)
 {
     if (watch->find(watch->context, topic_id) != NULL)
@@ -147,6 +158,29 @@ void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t
         news_serialize(&(struct serializer){.in = &in}, &id, &counts);
         if (!in.failed && watch->find(watch->context, id) != NULL)
             note(inbox_of(watch, id), &counts, now_ms);
+    }
+}
+
+void inbox_watch_take_keyless(struct inbox_watch *watch, struct encoder *out)
+{
+    struct inbox *inbox;
+    for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;) {
+        if (inbox->keyless.news == 0)
+            continue;
+        encoder_u32(out, id);
+        encoder_u64(out, inbox->keyless.news);
+        inbox->keyless.news = 0;
+    }
+}
+
+void inbox_watch_add_keyless(struct inbox_watch *watch, struct slice news)
+{
+    struct decoder in = decoder_of(news);
+    while (decoder_left(&in) > 0) {
+        uint32_t id = decoder_u32(&in);
+        uint64_t count = decoder_u64(&in);
+        if (!in.failed && watch->find(watch->context, id) != NULL)
+            inbox_of(watch, id)->keyless.all += count;
     }
 }
 
@@ -206,6 +240,7 @@ void inbox_watch_write(const struct inbox_watch *watch, uint32_t topic_id, uint6
     json_member_u64(json, "stored", inbox->all.stored);
     json_member_u64(json, "repeated", inbox->all.repeated);
     json_member_u64(json, "refused", inbox->all.refused);
+    json_member_u64(json, "without_key", inbox->keyless.all);
     json_member_string(json, "trouble", inbox_trouble_text(trouble_of(inbox, now_ms)));
     json_write_end(json, '}');
 }
@@ -218,6 +253,23 @@ static void write_series(struct encoder *out, const char *family, const struct t
         encoder_print(out, "postoffice_inbox_%s{topic=\"%.*s\",%s=\"%s\"} %" PRIu64 "\n", family,
                       (int)topic->options.name.length, (const char *)topic->options.name.data,
                       label, text, value);
+}
+
+static void write_keyless(const struct inbox_watch *watch, struct encoder *out)
+{
+    const struct inbox *inbox;
+    encoder_print(out, "# HELP postoffice_inbox_without_key_total Stored webhooks in which "
+                       "inbox_key has found nothing, of those that this node has answered.\n"
+                       "# TYPE postoffice_inbox_without_key_total counter\n");
+    for (uint32_t id = 0, count = 0;
+         count < BOUND_INBOX_REFUSING && (inbox = table_next(&watch->inboxes, &id)) != NULL;
+         count++) {
+        const struct topic *topic = watch->find(watch->context, id);
+        if (topic != NULL && topic->options.inbox.key.length > 0)
+            encoder_print(out, "postoffice_inbox_without_key_total{topic=\"%.*s\"} %" PRIu64 "\n",
+                          (int)topic->options.name.length, (const char *)topic->options.name.data,
+                          inbox->keyless.own);
+    }
 }
 
 void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
@@ -236,6 +288,7 @@ void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
         for (size_t i = 0; i < INBOX_RESULTS; i++)
             write_series(out, "requests_total", watch->find(watch->context, id), "result",
                          results[i], inbox->own[i]);
+    write_keyless(watch, out);
     encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that keeps refusing, has "
                        "refused a request for its size in the last hour, or has dropped one "
                        "with a known id and another body in the last day.\n"

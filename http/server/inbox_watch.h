@@ -8,6 +8,7 @@
  *
  *     news   {topic u32 | stored | repeated | refused | the sender's | strangers' | too large}...
  *                                                                                  (counts: u64)
+ *     news of webhooks without a key   {topic u32 | count u64}...
  *
  * All is in memory. Times are monotonic. No I/O. Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_INBOX_WATCH_H
@@ -43,12 +44,17 @@ void inbox_watch_close(struct inbox_watch *watch);
 /* Counts an answer of this node. */
 void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
                        enum inbox_result result, bool resembles_sender, uint64_t now_ms);
+/* Counts a stored webhook in which inbox_key has found nothing. */
+void inbox_watch_count_keyless(struct inbox_watch *watch, const struct topic *topic);
 /* Notes that any node has dropped a webhook with a known id and another body. */
 void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms);
 
 void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
 /* Takes in another node's news, as far as they are well-formed. */
 void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t now_ms);
+/* These news are apart, because older members cannot read them. */
+void inbox_watch_take_keyless(struct inbox_watch *watch, struct encoder *out);
+void inbox_watch_add_keyless(struct inbox_watch *watch, struct slice news);
 
 /* Reports each trouble when it begins, and once an hour while further requests are refused. Forgets
  * inboxes that are gone. Call it once a second. */

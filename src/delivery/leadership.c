@@ -86,6 +86,12 @@ static void propose(struct leadership *leadership, struct encoder *command, uint
     encoder_close(command);
 }
 
+bool leadership_may_have_due(const struct leadership *leadership, uint32_t topic_id, uint64_t by_ms)
+{
+    return leadership->phase != PHASE_RUNNING ||
+           scheduler_may_have_due(leadership->scheduler, topic_id, by_ms);
+}
+
 void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms)
 {
     if (!leadership_trusts_clock(leadership, now_ms) ||

@@ -91,6 +91,10 @@ bool leadership_activity(const struct leadership *leadership, uint32_t publisher
 /* Returns the sums over all epochs. */
 struct scheduler_statistics leadership_statistics(const struct leadership *leadership);
 
+/* Returns whether the topic may have messages without a position that are due by this time. It knows
+ * only of applied commands. */
+bool leadership_may_have_due(const struct leadership *leadership, uint32_t topic_id,
+                             uint64_t by_ms);
 /* Call it before messages are proposed with this time. Releases the topic's scheduled messages that
  * are due, so that the new ones line up behind them. */
 void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);

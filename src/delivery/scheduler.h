@@ -61,6 +61,8 @@ void scheduler_grant_early(struct scheduler *scheduler, const struct message *me
 void scheduler_end_early_grant(struct scheduler *scheduler);
 /* A scheduled message was stored; it has no position yet. */
 void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms);
+/* Returns whether the topic may have messages without a position that are due by this time. */
+bool scheduler_may_have_due(const struct scheduler *scheduler, uint32_t topic_id, uint64_t by_ms);
 /* Returns whether a message that is published now might get its position before scheduled ones that
  * are due, and a publisher keeps an order. If so, the caller must release them. */
 bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms);

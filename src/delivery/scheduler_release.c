@@ -13,9 +13,15 @@ void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_
         releases_scheduled(&scheduler->releases, topic_id, due_ms);
 }
 
+bool scheduler_may_have_due(const struct scheduler *scheduler, uint32_t topic_id, uint64_t by_ms)
+{
+    return !scheduler->schedules_known ||
+           releases_may_be_due(&scheduler->releases, topic_id, by_ms);
+}
+
 bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms)
 {
-    if (scheduler->schedules_known && !releases_may_be_due(&scheduler->releases, topic_id, now_ms))
+    if (!scheduler_may_have_due(scheduler, topic_id, now_ms))
         return false;
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     const struct delivery_publisher *publisher;

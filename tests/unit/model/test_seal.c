@@ -113,7 +113,7 @@ static bool is_public(const struct option_table *table, const struct option_info
         "client_certificate", "oauth_token_url",   "oauth_client_id", "oauth_scope",
         "oauth_audience",     "success_statuses",  "dead_statuses",   "name",
         "body_template",      "ca_certificate",    "google_audience", "path_template",
-        "header_templates",   "delete_when",       "delete_path"};
+        "header_templates",   "delete_when",       "delete_path",     "inbox_key"};
     for (size_t i = 0; option->name != NULL && i < sizeof names / sizeof *names; i++)
         if (strcmp(option->name, names[i]) == 0)
             return true;
@@ -245,6 +245,7 @@ static void test_what_changes_without_a_key_still_opens(void **state)
     topic_options_seal(&topic, key, &arena);
     topic.recovery_enabled = false;
     topic.inbox.checked_from_id = 17;
+    topic.inbox.not_before_ms = 18;
     assert_int_equal(topic_options_open(&topic, &keys, &arena, NULL), 0);
     assert_true(slice_is(topic.inbox.secret, "needle"));
 }

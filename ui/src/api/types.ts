@@ -1381,6 +1381,10 @@ export interface components {
             inbox_hmac_time?: string | null;
             /** @description Required if the sender signs the URL: that URL exactly as the sender has it, without a password or `token=`. */
             inbox_url?: string | null;
+            /** @description The header, or the JSON pointer into the body, with a webhook's ordering key. A webhook has no key unless that place has a string or a number. Default: none. */
+            inbox_key?: string | null;
+            /** @description Schedules each webhook this much later. Default: no delay. */
+            inbox_delay_seconds?: number | null;
             /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
             inbox_challenge?: string | null;
             /** @description JSON pointers into the payload, such as `/customer/id`, that are indexed for fast searches. */
@@ -1442,6 +1446,10 @@ export interface components {
             inbox_hmac_time?: string | null;
             /** @description Required if the sender signs the URL: that URL exactly as the sender has it, without a password or `token=`. */
             inbox_url?: string | null;
+            /** @description The header, or the JSON pointer into the body, with a webhook's ordering key. A webhook has no key unless that place has a string or a number. Default: none. */
+            inbox_key?: string | null;
+            /** @description Schedules each webhook this much later. Default: no delay. */
+            inbox_delay_seconds?: number | null;
             /** @description For a sender's URL verification: the query parameter, header or JSON pointer whose value is echoed as plain text. Default: none. */
             inbox_challenge?: string | null;
             /** @description true: return 400 for an `inbox_secret` that the topic has had before. Definitions files use this so that they cannot undo a rotation. */
@@ -1492,6 +1500,9 @@ export interface components {
             inbox_hmac_signs: string | null;
             inbox_hmac_time: string | null;
             inbox_url: string | null;
+            inbox_key: string | null;
+            /** Format: int64 */
+            inbox_delay_seconds: number | null;
             inbox_challenge: string | null;
             /** @description Counts of the inbox's requests on all nodes since the leader's process started. null without an inbox, and in a local read. */
             inbox_requests?: {
@@ -1510,6 +1521,11 @@ export interface components {
                  * @description Requests that got an error.
                  */
                 refused: number;
+                /**
+                 * Format: int64
+                 * @description Stored webhooks in which `inbox_key` found nothing.
+                 */
+                without_key: number;
                 /**
                  * @description The inbox's problem, if any: it keeps refusing requests, a body was too large, or a known id came with another body.
                  * @enum {string|null}

@@ -7,7 +7,7 @@ import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
 import { wholeAddress } from '../state/route.ts'
 import { inboxTrouble } from '../words/inbox.ts'
-import { bytes, count } from '../words/number.ts'
+import { bytes, count, counted } from '../words/number.ts'
 import { inboxKinds } from './options.ts'
 
 function Refusals({ of: refusals }: { of: Refusal[] }) {
@@ -95,6 +95,7 @@ export function Inbox({ topic }: { topic: Topic }) {
                             <dd>
                                 {count(requests.stored)} stored, {count(requests.repeated)} duplicates,{' '}
                                 {count(requests.refused)} refused
+                                {topic.inbox_key == null ? '' : `, ${count(requests.without_key)} stored without a key`}
                             </dd>
                         </>
                     )}
@@ -104,6 +105,20 @@ export function Inbox({ topic }: { topic: Topic }) {
                             <dd>
                                 <code>{topic.inbox_id}</code>
                             </dd>
+                        </>
+                    )}
+                    {topic.inbox_key == null ? null : (
+                        <>
+                            <dt>Ordering key</dt>
+                            <dd>
+                                <code>{topic.inbox_key}</code>
+                            </dd>
+                        </>
+                    )}
+                    {topic.inbox_delay_seconds == null ? null : (
+                        <>
+                            <dt>Delay</dt>
+                            <dd>{counted(topic.inbox_delay_seconds, 'second')}</dd>
                         </>
                     )}
                     {topic.inbox_headers.length === 0 ? null : (

@@ -1,0 +1,41 @@
+/* inbox_delay.h - when a webhook of an inbox with a delay is due.
+ *
+ * Scheduled messages get their positions by due time, and then by id. So webhooks with a key keep
+ * their order if none is due before an earlier one, and none skips the schedule while an earlier one
+ * is in it:
+ *
+ * - The delay counts from the log's clock, which a new leader cannot set back.
+ * - When the delay gets shorter, apply stores the last due time in `not_before_ms`. The leader
+ *   proposes no webhook while that change is in flight.
+ * - From then on, a webhook without a delay still goes through the schedule while others are in it.
+ *
+ * Thread: any; plain data. */
+#ifndef POSTOFFICE_STORAGE_MODEL_INBOX_DELAY_H
+#define POSTOFFICE_STORAGE_MODEL_INBOX_DELAY_H
+
+#include "model.h"
+
+/* Returns the time from which a delay counts, given the leader's clock and the log's. */
+uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
+
+/* Returns the webhook's `schedule_ms`; 0: it is not scheduled. `others_wait` says that the schedule
+ * may still have a message that is due by inbox_delay_soonest_ms(). */
+uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,
+                            uint64_t start_ms, bool others_wait);
+
+/* Returns the earliest time for which a message can be scheduled. */
+static inline uint64_t inbox_delay_soonest_ms(uint64_t start_ms)
+{
+    return start_ms + 1;
+}
+
+/* Returns a time after which no webhook is due that has come with these options. */
+uint64_t inbox_delay_latest_ms(const struct inbox_options *inbox, uint64_t log_ms);
+
+static inline bool inbox_delay_shrinks(const struct inbox_options *stored,
+                                       const struct inbox_options *changed)
+{
+    return changed->delay_seconds < stored->delay_seconds;
+}
+
+#endif
