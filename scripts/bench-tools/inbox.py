@@ -1,5 +1,6 @@
 """An inbox against POST /api/messages, on one node and in turns of two seconds, so that only the
-ratios of neighbours count. Both get the same payload and the same attributes."""
+ratios of neighbours count. Both get the same payload and the same attributes. Then an inbox with
+inbox_key against one without."""
 
 import argparse
 import hmac
@@ -57,8 +58,20 @@ def measure(node: Node, request: str, connections: int) -> tuple[float, float]:
     return messages / figures["seconds"], (node.cpu_seconds() - cpu) / messages * 1e6
 
 
-def print_row(node: Node, has_id: bool, connections: int, turns: int) -> None:
-    requests = requests_of(has_id)
+def keyed_requests() -> tuple[str, str]:
+    """Returns the same webhook for the plain inbox, and for the one that takes a key from its body."""
+    body = json.dumps({"data": {"object": {"id": "pi_7"}}, "text": "x" * (PAYLOAD_BYTES - 48)})
+    signature = hmac.digest(SECRET.encode(), body.encode(), "sha256").hex()
+    headers = {"x-hub-signature-256": f"sha256={signature}", "x-github-delivery": "@ID@"}
+    return (
+        request_of(f"/in/{TOPIC}-inbox", headers, body),
+        request_of(f"/in/{TOPIC}-keyed", headers, body),
+    )
+
+
+def print_row(
+    node: Node, what: str, requests: tuple[str, str], connections: int, turns: int
+) -> None:
     rows = []
     for turn in range(turns):
         order = (0, 1) if turn % 2 == 0 else (1, 0)
@@ -68,23 +81,31 @@ def print_row(node: Node, has_id: bool, connections: int, turns: int) -> None:
         for side in (0, 1):
             cells.append(format(statistics.median(row[side][column] for row in rows), form))
         cells.append(f"{statistics.median(row[1][column] / row[0][column] for row in rows):.2f}")
-    what = "with an id, or Idempotency-Key" if has_id else "without"
     print(f"| {what} | {connections} | {' | '.join(cells)} |", flush=True)
 
 
-def bench(arguments: argparse.Namespace) -> None:
-    print(f"\nAn inbox for GitHub against /api/messages, payloads of {PAYLOAD_BYTES} bytes\n")
-    print(
-        "| requests | connections | msg/s: /api/messages | inbox | ratio "
-        "| CPU µs/msg: /api/messages | inbox | ratio |"
-    )
+def print_head(title: str, first: str, second: str) -> None:
+    print(f"\n{title}, payloads of {PAYLOAD_BYTES} bytes\n")
+    sides = f"{first} | {second} | ratio"
+    print(f"| requests | connections | msg/s: {sides} | CPU µs/msg: {sides} |")
     print("|---" * 8 + "|")
-    for has_id in (True, False):
-        node = Node(arguments.binary, arguments.data_dir, arguments.flags).start().begin()
-        try:
-            inbox = {"name": f"{TOPIC}-inbox", "inbox": "github", "inbox_secret": SECRET}
-            node.post("/api/topics", inbox)
-            for connections in CONNECTIONS:
-                print_row(node, has_id, connections, (arguments.seconds + 1) // 2)
-        finally:
-            node.close()
+
+
+def print_rows(arguments: argparse.Namespace, what: str, requests: tuple[str, str]) -> None:
+    node = Node(arguments.binary, arguments.data_dir, arguments.flags).start().begin()
+    try:
+        inbox = {"inbox": "github", "inbox_secret": SECRET}
+        node.post("/api/topics", {"name": f"{TOPIC}-inbox", **inbox})
+        node.post("/api/topics", {"name": f"{TOPIC}-keyed", **inbox, "inbox_key": "/data/object/id"})
+        for connections in CONNECTIONS:
+            print_row(node, what, requests, connections, (arguments.seconds + 1) // 2)
+    finally:
+        node.close()
+
+
+def bench(arguments: argparse.Namespace) -> None:
+    print_head("An inbox for GitHub against /api/messages", "/api/messages", "inbox")
+    print_rows(arguments, "with an id, or Idempotency-Key", requests_of(has_id=True))
+    print_rows(arguments, "without", requests_of(has_id=False))
+    print_head("An inbox with a key from the body against one without", "no key", "inbox_key")
+    print_rows(arguments, "with an id", keyed_requests())
