@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from dark import silent_port
-from node import PATIENCE, Node, free_port, wait_until
+from node import PATIENCE, Node, few_files, free_port, wait_until
 from receiver import Reply, hang, ok
 from steps.targets import level_reached
 
@@ -71,7 +71,7 @@ def test_idle_connections_of_one_kind_of_target_yield_to_another(new_node, new_r
     node = new_node(
         f"--pubsub-endpoint=http://127.0.0.1:{target.port}",
         "--pubsub-project=shop",
-        prefix=["prlimit", "--nofile=512"],
+        prefix=few_files(512),
     )
     level_reached(node)
     publishers = {}
@@ -99,7 +99,7 @@ def limited(names, request):
     made = names.make()
     request.addfinalizer(made.remove)
     request.addfinalizer(made.close)
-    made.prefix += ["prlimit", "--nofile=512"]
+    made.prefix += few_files(512)
     return made.start()
 
 
@@ -146,7 +146,7 @@ def test_silent_targets_with_two_addresses_leave_descriptors_free(limited, names
             return node.publisher_state(dark[-1])["last_error"]
 
         assert "no answer" in wait_until(have_failed, "they time out")["text"]
-    assert 512 - max(counts) > 128 + FEW
+    assert resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)[0] - max(counts) > 128 + FEW
     assert node.publisher_state(publisher)["last_error"] is None
 
 
