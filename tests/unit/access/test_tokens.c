@@ -348,6 +348,44 @@ static void test_expiry_never_opens_the_book(void **state)
     }
 }
 
+/* The cluster's tokens come and go at random, and a full file has some of their names. */
+static void test_a_name_finds_its_token_and_no_other(void **state)
+{
+    enum { NAMES = BOUND_TOKENS, STEPS = 2500, NAME_SIZE = 16 };
+    static uint32_t ids[NAMES];
+    static char names[NAMES][NAME_SIZE];
+    uint64_t dice = 1;
+    struct token_list list;
+    (void)state;
+    struct token_book *book = token_book_new(false);
+    for (uint32_t i = 0; i < NAMES; i++)
+        snprintf(names[i], NAME_SIZE, "store-%u", i);
+    for (uint32_t step = 1; step <= STEPS; step++) {
+        dice = dice * 6364136223846793005u + 1442695040888963407u;
+        uint32_t i = (uint32_t)(dice >> 33) % NAMES;
+        struct applied applied = {.type = ids[i] == 0 ? COMMAND_TOKEN_CREATE : COMMAND_TOKEN_REVOKE,
+                                  .result = &(struct command_result){.id = ids[i]},
+                                  .token_create = {.id = step, .name = slice_text(names[i])}};
+        token_text_digest(slice_text(names[i]), applied.token_create.digest);
+        token_book_apply(book, &applied);
+        ids[i] = ids[i] == 0 ? step : 0;
+    }
+    struct encoder file = {0};
+    for (uint32_t i = 0; i < BOUND_TOKENS_OF_FILE; i++)
+        encoder_print(&file, "%s read * sha256:%08x%056x\n", names[i], __builtin_bswap32(i), 0);
+    assert_int_equal(token_file_parse(encoder_slice(&file), &list, NULL), 0);
+    encoder_close(&file);
+    token_book_set_file(book, &list);
+    for (uint32_t i = 0; i < NAMES; i++) {
+        const struct token *named = token_book_named(book, slice_text(names[i]));
+        const struct token *of_file = token_book_of_file(book, slice_text(names[i]));
+        assert_int_equal(named == NULL ? 0 : named->id, ids[i]);
+        assert_int_equal(of_file != NULL, i < BOUND_TOKENS_OF_FILE);
+        assert_true(of_file == NULL || (of_file->id == 0 && slice_is(of_file->name, names[i])));
+    }
+    token_book_free(book);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +403,7 @@ int main(void)
         cmocka_unit_test(test_a_file_without_tokens_lets_nobody_in),
         cmocka_unit_test(test_a_line_may_have_an_expiry),
         cmocka_unit_test(test_expiry_never_opens_the_book),
+        cmocka_unit_test(test_a_name_finds_its_token_and_no_other),
     };
     assert(mkdtemp(folder) != NULL);
     snprintf(path, sizeof path, "%s/tokens", folder);
