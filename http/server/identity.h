@@ -12,6 +12,8 @@
  *     operate       x       x     x        x         x
  *     admin         x       x     x        x         x       x
  *
+ * The roles monitor and backup have one route each, and the role pull may only poll.
+ *
  * A token may be limited to topics. Naming another topic then gets 403, whether it exists or not.
  * An id that belongs to another topic gets 404, and lists leave other topics out.
  * http/rules/limited.h has all rules for such a token.

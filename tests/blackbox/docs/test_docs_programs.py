@@ -127,7 +127,7 @@ def test_prometheus_finds_nodes_with_tokens_up(machine):
         "global: {scrape_interval: 1s}\n" + blocks("docs/monitoring.md", "yaml")[0]
     )
     shutil.copy(ROOT / "deploy/prometheus/alerts.yml", machine.home)
-    machine.run("postoffice token create --name p --role read --file tokens | tail -n 1 > token")
+    machine.run("postoffice token create --name p --role monitor --file tokens --quiet > token")
     machine.run("mv token postoffice-token")
     machine.start("postoffice serve --listen 0.0.0.0:4000 --api-tokens-file tokens")
     wait_ready(machine)

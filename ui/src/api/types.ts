@@ -456,7 +456,7 @@ export interface paths {
         put?: never;
         /**
          * Pull deliveries
-         * @description A long poll that fetches the requests of all publishers whose target is `pull://NAME/PATH`, where NAME is the name of the caller's token. The same call reports the results of requests fetched earlier. A poll that has waited for a second returns empty when work arrives, so poll again at once. A poll is safe to retry. A large response takes long on a slow network. Beyond 64 KiB, each further 4 KiB therefore adds a second to the timeout of its requests, which is four minutes for a full response. To avoid that, poll with `"reading": false`, which adds only five seconds. While the response is still arriving, send `{"max": 0, "fetcher": NAME, "reading": true}` every few seconds on a second connection, which restarts the timeout. `postoffice forward` does this, and goes back to the full extension if congestion delays those polls until a response times out. With `at_most_once`, requests always get the full extension, because a timeout would make their messages ambiguous.
+         * @description A long poll that fetches the requests of all publishers whose target is `pull://NAME/PATH`, where NAME is the name of the caller's token. The roles `monitor` and `backup` cannot poll. The same call reports the results of requests fetched earlier. A poll that has waited for a second returns empty when work arrives, so poll again at once. A poll is safe to retry. A large response takes long on a slow network. Beyond 64 KiB, each further 4 KiB therefore adds a second to the timeout of its requests, which is four minutes for a full response. To avoid that, poll with `"reading": false`, which adds only five seconds. While the response is still arriving, send `{"max": 0, "fetcher": NAME, "reading": true}` every few seconds on a second connection, which restarts the timeout. `postoffice forward` does this, and goes back to the full extension if congestion delays those polls until a response times out. With `at_most_once`, requests always get the full extension, because a timeout would make their messages ambiguous.
          */
         post: operations["pull"];
         delete?: never;
@@ -2888,7 +2888,7 @@ export interface components {
              * @description What the token may do.
              * @enum {string}
              */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | "monitor" | "backup";
             /** @description Scopes the token to these topics. Required for the role `subscribe`. Default: all topics. */
             topics?: components["schemas"]["TopicName"][] | null;
             /** @description true: a token of the role `publish` may cancel scheduled messages by their ordering key. */
@@ -2909,7 +2909,7 @@ export interface components {
              * @description What the caller may do.
              * @enum {string|null}
              */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | null;
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | "monitor" | "backup" | null;
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /**
@@ -2954,7 +2954,7 @@ export interface components {
              * @description What the token may do.
              * @enum {string}
              */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | "monitor" | "backup";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */
@@ -2987,7 +2987,7 @@ export interface components {
              * @description What the token may do.
              * @enum {string}
              */
-            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull";
+            role: "publish" | "subscribe" | "read" | "operate" | "admin" | "pull" | "monitor" | "backup";
             /** @description The topics that the token is scoped to; null means all. */
             topics: components["schemas"]["TopicName"][] | null;
             /** @description With the role publish it may cancel scheduled messages. */

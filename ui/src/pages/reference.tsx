@@ -38,6 +38,8 @@ interface Operation {
     description?: string
     tags?: string[]
     'x-role'?: string
+    /** The role that has only this route. */
+    'x-own-role'?: string
     'x-subscribe'?: boolean
     parameters?: Parameter[]
     requestBody?: { content?: Record<string, { schema?: Schema; example?: unknown }> }
@@ -180,7 +182,8 @@ function Fields(props: { of: Description; route: Route }) {
 
 function mayUse({ operation }: Route): boolean {
     const role = operation['x-role'] ?? 'none'
-    if (role === 'none' || role === 'any') return true
+    if (role === 'none' || operation['x-own-role'] === session.value?.role) return true
+    if (role === 'any') return may('pull')
     return isCustomer.value ? operation['x-subscribe'] === true : may(role as Role)
 }
 
@@ -189,6 +192,7 @@ function One(props: { of: Description; route: Route }) {
     const [open, setOpen] = useState(false)
     const example = exampleOf(of, route)
     const role = route.operation['x-role'] ?? 'none'
+    const otherRole = route.operation['x-subscribe'] === true ? 'subscribe' : route.operation['x-own-role']
     return (
         <details
             class="route"
@@ -210,8 +214,8 @@ function One(props: { of: Description; route: Route }) {
                             {role === 'none'
                                 ? 'Needs no token.'
                                 : role === 'any'
-                                  ? 'Needs a token of any role.'
-                                  : `Needs the role ${role}${route.operation['x-subscribe'] === true ? ' or subscribe' : ''}${mayUse(route) ? '' : ', which you do not have'}.`}
+                                  ? 'Needs a token of any role but monitor and backup.'
+                                  : `Needs the role ${role}${otherRole === undefined ? '' : ` or ${otherRole}`}${mayUse(route) ? '' : ', which you do not have'}.`}
                         </span>
                     </p>
                     <Fields of={of} route={route} />

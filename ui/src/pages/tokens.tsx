@@ -16,6 +16,8 @@ import { session, signIn } from '../state/session.ts'
 const roles: [Token['role'], string][] = [
     ['publish', 'publish: may publish messages, nothing else'],
     ['pull', 'pull: may fetch the requests of its pull:// targets, nothing else'],
+    ['monitor', 'monitor: may read the metrics, nothing else'],
+    ['backup', 'backup: may download a backup, which has all messages and secrets'],
     ['subscribe', 'subscribe: a customer, who may see some topics and manage their HTTP publishers'],
     ['read', 'read: may see everything but tokens and the audit log'],
     ['operate', 'operate: may also change topics and publishers, and send or discard messages'],
