@@ -232,13 +232,10 @@ static void line_write(const struct line *line, enum logger_level level)
     }
 }
 
-void logger_write(enum logger_level level, const char *component, const char *sentence,
-                  const struct logger_field *fields)
+static void write_fields(enum logger_level level, const char *component, const char *sentence,
+                         const struct logger_field *fields, uint64_t silenced)
 {
     struct line line = {.length = 0};
-    uint64_t silenced;
-    if (!is_allowed(level, sentence, &silenced))
-        return;
     line_begin(&line, level, component, sentence);
     /* A field that would not fit whole is left out, so that JSON stays JSON: 700 bytes hold any
      * single value after its own cut. */
@@ -252,6 +249,23 @@ void logger_write(enum logger_level level, const char *component, const char *se
         line_add_field(&line, &FIELD_U64("silenced", silenced));
     line_end(&line);
     line_write(&line, level);
+}
+
+void logger_write(enum logger_level level, const char *component, const char *sentence,
+                  const struct logger_field *fields)
+{
+    uint64_t silenced;
+    if (is_allowed(level, sentence, &silenced))
+        write_fields(level, component, sentence, fields, silenced);
+}
+
+void logger_write_uncut(enum logger_level level, const char *component, const char *sentence,
+                        const struct logger_field *fields)
+{
+    pthread_mutex_lock(&mutex);
+    figures.lines[level]++;
+    pthread_mutex_unlock(&mutex);
+    write_fields(level, component, sentence, fields, 0);
 }
 
 /* ---- On a thread ---- */

@@ -75,5 +75,8 @@ struct logger_figures logger_figures(void); /* Any thread. */
 bool logger_on(enum logger_level level);
 void logger_write(enum logger_level level, const char *component, const char *sentence,
                   const struct logger_field *fields);
+/* Writes the line however often its sentence repeats. No stranger may be able to cause it. */
+void logger_write_uncut(enum logger_level level, const char *component, const char *sentence,
+                        const struct logger_field *fields);
 
 #endif

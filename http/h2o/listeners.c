@@ -44,13 +44,20 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     for (int i = 0; i < ACCEPTS_A_TURN; i++) {
-        int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        /* Once a client has reset its connection, the socket no longer tells its address. */
+        struct sockaddr_storage from = {0};
+        socklen_t size = sizeof from;
+        struct ip_address peer = {0};
+        int fd =
+            accept4(listener->fd, (struct sockaddr *)&from, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         bool lacks =
             fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
         if (lacks)
             uv_poll_stop(poll);
+        if (fd >= 0)
+            ip_address_of_socket((struct sockaddr *)&from, &peer, NULL);
         if (fd >= 0 || lacks)
-            listeners->accepted(listeners->context, fd);
+            listeners->accepted(listeners->context, fd, peer);
         if (fd < 0)
             return;
     }

@@ -4,6 +4,7 @@
 #define POSTOFFICE_HTTP_LISTENERS_H
 
 #include "base/error.h"
+#include "base/ip_address.h"
 #include "base/list.h"
 
 #include <uv.h>
@@ -12,7 +13,7 @@ struct listeners {
     uv_loop_t *loop;
     /* Takes over a non-blocking descriptor. It gets -1 if no descriptor was left; that listener
      * then pauses until listeners_resume(). */
-    void (*accepted)(void *context, int fd);
+    void (*accepted)(void *context, int fd, struct ip_address peer);
     void *context;
     LIST_HEAD(, listener) all;
 };

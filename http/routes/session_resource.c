@@ -2,6 +2,7 @@
 #include "http/json/body_fields.h"
 #include "http/routes/resources.h"
 #include "http/rules/event_types.h"
+#include "http/server/access_log.h"
 #include "http/server/identity.h"
 #include "http/server/server_internal.h"
 #include "http/server/session_cookie.h"
@@ -75,8 +76,11 @@ static void sign_in(struct request *request, struct slice token)
     if (caller.kind == CALLER_ANONYMOUS && park_until_current(request))
         return;
     /* A node that needs no token makes no session. */
-    if (caller.kind != CALLER_ANONYMOUS && backend->session_make(backend->context, token, session))
+    if (caller.kind != CALLER_ANONYMOUS &&
+        backend->session_make(backend->context, token, session)) {
         session_cookie_set(request, session);
+        access_log_sign_in(request, caller.name);
+    }
     send_session(request, &caller);
 }
 

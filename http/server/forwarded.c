@@ -60,7 +60,7 @@ static void send_answer(struct request *request, int status, const char *type)
 {
     struct forwarded *forwarded = container_of(request, struct forwarded, request);
     struct encoder out = {0};
-    request_answered(request, status);
+    request_answered(request, status, false);
     encode_answer(&out, status, type, request);
     LIST_REMOVE(request, link);
     request->server->forwarded_count--;

@@ -104,8 +104,8 @@ bool request_drop_if_left(struct request *request);
 void request_close(struct request *request);
 
 /* answer.c */
-/* Logs and counts the request. Status 0 means that its client has gone. */
-void request_answered(struct request *request, int status);
+/* Logs and counts the request. `is_gone`: its client has left, and does not get this status. */
+void request_answered(struct request *request, int status, bool is_gone);
 
 /* Returns whether this is a batch's answer, and a line contains this JSON. Its status is 200 even if
  * lines fail. A client's text cannot match, because its quotes are escaped. */
