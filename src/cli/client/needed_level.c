@@ -82,3 +82,17 @@ bool needed_level_allows(const struct invocation *invocation, const struct optio
 {
     return needed_level_check(invocation, needed_level_find(table, body, NULL));
 }
+
+bool needed_level_ask(const struct invocation *invocation, uint32_t *ret_level)
+{
+    struct client *client = client_new(invocation);
+    struct answer answer = get(client, "/api/topics?limit=1");
+    if (answer.status == 200)
+        answer = get(client, "/api/session");
+    *ret_level = (uint32_t)json_count_of(answer.json, "level");
+    bool is_known = answer.status == 200 || answer.status == 404;
+    if (!is_known)
+        client_report(client, invocation, &answer);
+    client_free(client);
+    return is_known;
+}

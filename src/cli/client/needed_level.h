@@ -19,4 +19,8 @@ bool needed_level_check(const struct invocation *invocation, const struct option
 bool needed_level_allows(const struct invocation *invocation, const struct option_table *table,
                          const json_t *body);
 
+/* Finds the cluster's level; 0: the node is too old to tell. Prints an error and returns false if no
+ * node answers. */
+bool needed_level_ask(const struct invocation *invocation, uint32_t *ret_level);
+
 #endif

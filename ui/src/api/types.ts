@@ -1783,6 +1783,8 @@ export interface components {
             name?: string | null;
             /** @description false pauses, true resumes, and null changes nothing. */
             active?: boolean | null;
+            /** @description true: return 400 for the `secret` that was replaced last. Definitions files use this so that they cannot undo a rotation. */
+            refuse_replaced_secret?: boolean | null;
             /** @description Where messages go: an http or https URL, `pull://NAME/PATH`, a Pub/Sub topic, or the URL of another Postoffice's topic. White space around a URL is removed, `http://` is added to a plain `host:port/path`, and invalid characters are percent-encoded. Different spellings of a URL count as one target. Credentials in the URL become `basic_auth`. A literal IP address that SSRF protection forbids is refused. */
             target?: string;
             /** @description How long the target may take to respond, and how long an upload may stall. Default: 30. */
