@@ -42,6 +42,8 @@ static void send_session(struct request *request, const struct backend_caller *c
     json_member_u64(&json, "level", status.level);
     write_event_types(&json, caller == NULL ? NULL : request->server->options.event_types);
     json_member_string(&json, "portal_name", request->server->options.portal_name);
+    json_member_u64_or_null(&json, "customer_disable_after_seconds",
+                            caller == NULL ? 0 : request->server->options.disable_seconds);
     json_write_end(&json, '}');
     request_header(request, "cache-control", slice_text("no-store"));
     request_send_json(request, 200);

@@ -1,6 +1,6 @@
 /* GET api/events: what happens, as it happens. */
 import { effect, signal } from '@preact/signals'
-import { lostSince, signedOut, stream } from '../state/connection.ts'
+import { lostSince, otherAccount, signedOut, stream } from '../state/connection.ts'
 import { may, readSession } from '../state/session.ts'
 
 const names = [
@@ -46,7 +46,7 @@ function close(): void {
 }
 
 function open(): void {
-    if (source !== undefined || document.hidden || signedOut.value || !may('read')) return
+    if (source !== undefined || document.hidden || signedOut.value || otherAccount.value || !may('read')) return
     const opened = new EventSource('api/events')
     source = opened
     opened.onopen = () => {
@@ -92,7 +92,7 @@ export function followEvents(): void {
     // No timer runs in the back-forward cache. A page that comes back from there becomes visible.
     window.addEventListener('pagehide', close)
     effect(() => {
-        if (signedOut.value) close()
+        if (signedOut.value || otherAccount.value) close()
         else open()
     })
     window.addEventListener('online', () => {

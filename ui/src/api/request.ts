@@ -1,7 +1,7 @@
 /* Requests to the node that serves the page. */
 import { signal } from '@preact/signals'
 import { learnTime, now } from '../state/clock.ts'
-import { lostSince, sessionChecks, signedOut } from '../state/connection.ts'
+import { lostSince, otherAccount, sessionChecks, shownAccount, signedOut } from '../state/connection.ts'
 import { filtersAsText, writeJson } from '../words/json.ts'
 import { Problem, problemOf } from './problem.ts'
 import type { Page } from './schema.ts'
@@ -68,6 +68,7 @@ function unwrap(value: unknown): unknown {
 export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answer<T>> {
     const body = asked.json ?? (asked.body === undefined ? null : writeJson(asked.body))
     const checks = sessionChecks.peek()
+    const account = shownAccount.peek()
     let answer: Response
     let text: string
     try {
@@ -77,6 +78,8 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
                 accept: 'application/json',
                 // Without it a 401 over plain HTTP makes the browser ask for a password.
                 'x-requested-with': 'fetch',
+                // Another tab may have replaced the cookie, unknown to this one.
+                ...(account === undefined ? {} : { 'postoffice-token-topics': account }),
                 ...(body === null ? {} : { 'content-type': 'application/json' }),
                 ...asked.headers,
             },
@@ -95,7 +98,9 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
             if (checks !== sessionChecks.peek()) return askWhole(path, asked)
             signedOut.value = true
         }
-        throw problemOf(answer.status, text, answer.headers.get('x-request-id') ?? undefined)
+        const problem = problemOf(answer.status, text, answer.headers.get('x-request-id') ?? undefined)
+        if (problem.code === 'other_token' && checks === sessionChecks.peek()) otherAccount.value = true
+        throw problem
     }
     const detail = answer.headers.get('postoffice-warning')
     if (detail !== null) warnings.value = [{ pointer: '', detail }]

@@ -2925,6 +2925,11 @@ export interface components {
             portal_name?: string;
             /**
              * Format: int64
+             * @description --customer-disable-after of this node. It is null without that setting, and for a caller who is not signed in. Nodes before 1.4.0 omit it.
+             */
+            customer_disable_after_seconds?: number | null;
+            /**
+             * Format: int64
              * @description The id of the node that responds.
              */
             node: number;

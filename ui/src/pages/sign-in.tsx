@@ -4,7 +4,7 @@ import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { cameByLink, isCustomer, linkHasEnded, portalName, session, signIn, usualPortalName } from '../state/session.ts'
+import { cameByLink, isCustomer, linkHasEnded, portalName, session, showOtherAccount, signIn, usualPortalName } from '../state/session.ts'
 
 function TokenForm() {
     const [token, setToken] = useState('')
@@ -93,6 +93,22 @@ export function SignIn() {
                     </p>
                     <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
                 </details>
+            </main>
+        </div>
+    )
+}
+
+/** Stands in for a portal whose browser has signed in as somebody else. */
+export function OtherAccount() {
+    return (
+        <div class="door">
+            <main role="alert">
+                <h1 tabIndex={-1}>Another account is open</h1>
+                <p>This browser has signed in again in another tab, and can use only one account at a time.</p>
+                <p>To use this tab’s account, go back to the page that led you here, and open it again from there.</p>
+                <button type="button" onClick={showOtherAccount}>
+                    Show the other account here
+                </button>
             </main>
         </div>
     )

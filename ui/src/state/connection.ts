@@ -11,6 +11,12 @@ export const signedOut = signal(false)
 /** How often the session was found good. A request from before the last time may have had an older cookie. */
 export const sessionChecks = signal(0)
 
+/** The topics of the customer whose portal the page shows; undefined: it is no portal. */
+export const shownAccount = signal<string | undefined>()
+
+/** The browser's cookie now belongs to another customer, whose pages would look just like this one's. */
+export const otherAccount = signal(false)
+
 /** No node leads: answers come from what this node knows. */
 export const leaderless = signal(false)
 

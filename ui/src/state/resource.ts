@@ -11,7 +11,7 @@ import { useEffect, useMemo } from 'preact/hooks'
 import { onEvent, type EventName } from '../api/events.ts'
 import { asProblem, Problem } from '../api/problem.ts'
 import { askList, askWhole, queryText, type Query } from '../api/request.ts'
-import { leaderless, lostSince, signedOut, stream } from './connection.ts'
+import { leaderless, lostSince, otherAccount, signedOut, stream } from './connection.ts'
 import { maySee, session } from './session.ts'
 
 /** How fresh somebody wants to see it. */
@@ -101,7 +101,7 @@ export class Resource<T> {
 
     private async ask(): Promise<void> {
         this.cancel()
-        if (signedOut.value || session.value === undefined) {
+        if (signedOut.value || otherAccount.value || session.value === undefined) {
             this.later(pollMs)
             return
         }

@@ -14,7 +14,7 @@ const phrases = new RegExp(
 
 /** The text must not hold anything that a user or a target wrote. */
 export function reworded(text: string): string {
-    return nodeTerms(text.replace(phrases, (phrase) => replacements[phrase] ?? phrase))
+    return nodeTerms(text.replace(phrases, (phrase) => term(replacements[phrase] ?? phrase)))
 }
 
 /** Says what the `cause` of a host's trouble means, for a leader before 1.2.0. The table lacks only statuses, such as "answers 503". */
