@@ -6,7 +6,7 @@ import pytest
 
 from node import wait_until
 from steps.access import patch
-from steps.cli import good, run_at
+from steps.cli import apply, good, run_at
 from steps.clustering import recover
 from steps.delivery import verify
 from steps.encryption import Records, backup_bytes, give_keys, new_key, signing_secret, state, wait_key
@@ -89,6 +89,27 @@ def test_nothing_is_sent_or_taken_until_there_are_new_secrets(lose_key, receiver
     assert "authorization" not in signed.headers and "x-key" not in signed.headers
     assert change(node, "in", inbox="github", inbox_secret="new secret").status == 200
     assert post(node, "in", secret="new secret").status == 200
+
+
+def test_a_definitions_file_gives_the_secrets_back_and_resumes_nothing(lose_key, receiver, tmp_path):
+    node, records, waiting = lose_key("recover")
+    env = {"URL": f"{receiver.url}/{records.path}", "SECRET": records.signing[0], "TOKEN": records.bearer}
+    wanted = {
+        "hidden": {"target": {"env": "URL"}, "target_is_secret": True},
+        "signed": {"target": f"{receiver.url}/signed", "secret": {"env": "SECRET"},
+                   "bearer_token": {"env": "TOKEN"}},
+    }  # fmt: skip
+    file = {"publishers": [{"topic": "orders", **each} for each in wanted.values()]}
+    for _ in range(2):
+        assert records.path not in good(apply(node, tmp_path, file, env=env))
+    assert set(reasons(node, records)) == set(LOST)
+    for name in wanted:
+        assert node.post(f"{records.path_of(name)}/resume").status == 200
+    receiver.wait_for(lambda requests: len({each.path for each in requests}) == 3, "both publishers")
+    sent = {each.path: each for each in receiver.arrived() if each.message_id == waiting}
+    assert set(sent) == {"/hook/plain", "/hook/signed", f"/hook/{records.path}"}
+    assert verify(sent["/hook/signed"], records.signing[0])
+    assert sent["/hook/signed"].headers["authorization"] == f"Bearer {records.bearer}"
 
 
 def halted(node):
