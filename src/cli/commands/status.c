@@ -62,15 +62,19 @@ static void show_compression(const json_t *cluster)
 static void show_secrets(const json_t *cluster)
 {
     const json_t *secrets = json_object_get(cluster, "secrets");
-    struct encoder key = {0};
+    const json_t *key = json_object_get(secrets, "key");
+    struct encoder line = {0}, lines = {0};
     if (secrets == NULL)
         return;
-    if (json_is_string(json_object_get(secrets, "key")))
-        value_format(&key, VALUE_NAME, json_object_get(secrets, "key"));
-    printf("%-14s  %s%s; records that wait: %lld\n", "secrets",
-           key.length > 0 ? "encrypted with key " : "not encrypted", encoder_text(&key),
-           json_count_of(secrets, "waiting_records"));
-    encoder_close(&key);
+    encoder_print(&line, "%-14s  %s", "secrets",
+                  json_is_string(key) ? "encrypted with key " : "not encrypted");
+    if (json_is_string(key))
+        value_format(&line, VALUE_NAME, key);
+    encoder_print(&line, "; records that wait: %lld", json_count_of(secrets, "waiting_records"));
+    terminal_wrap(&lines, encoder_slice(&line), 0, 2);
+    fputs(encoder_text(&lines), stdout);
+    encoder_close(&line);
+    encoder_close(&lines);
 }
 
 /* ---- Deliveries ---- */

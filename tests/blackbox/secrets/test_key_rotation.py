@@ -128,6 +128,8 @@ def test_the_state_shows_in_status_the_api_and_metrics(new_node, tmp_path):
     assert series["postoffice_secrets_waiting_records"] == 0
     assert id_of(key) in good(run_at(node, "status"))
     assert f"encrypted with key {id_of(key)}; records that wait: 0" in on_terminal(node, "status")
+    (narrow,) = (line for line in on_terminal(node, "status", columns=40).splitlines() if id_of(key) in line)
+    assert len(narrow) <= 40
 
 
 @pytest.mark.on_disk
