@@ -58,7 +58,7 @@ def test_message_show_tries_the_origin_id_within_the_tokens_topics(chain):
     for name, identity in ids.items():
         shown = json.loads(good(command(centre, "message", "show", identity, "--json")))
         assert shown["data"]["payload"] == name
-    assert command(centre, "message", "erase", ids["shop"], "--yes").returncode == 1
+    assert command(centre, "message", "erase", ids["shop"], "--force").returncode == 1
     centre.topic("other")
     centre.token = new_token(centre, "outsider", "read", topics=["other"])
     done = command(centre, "message", "show", ids["shop"])
