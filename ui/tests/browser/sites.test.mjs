@@ -29,7 +29,7 @@ test('a link is made in the form, and the centre names its site', async (t) => {
     await says(await open(t, centre, 'messages/1'), /anonymous, which received it/)
 
     const idAtSite = async (id) => (await (await fetch(`${site}/api/messages/${id}`)).json()).data.public_id
-    const page = await open(t, centre, `messages/${await idAtSite(1)}`)
+    const page = await open(t, centre, `messages/${await idAtSite(1)}`, { expected: [/404/] })
     await page.waitForURL(/messages\/1$/)
     await says(page, /anonymous, which received it/)
     await page.goto(`${centre}/messages`)
