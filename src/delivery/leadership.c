@@ -179,14 +179,18 @@ static void add_pipeline(struct leadership *leadership, const struct pipeline_vi
     if (known == NULL)
         return;
     const struct publisher *new = &known->publisher;
-    bool changed = new->updated_ms != old->updated_ms;
     struct pipeline_view view = *read;
+    struct arena arena = {0};
+    /* Masks would look like another target. Old options that do not open are of no use. */
+    bool changed = known->publisher.updated_ms != old->updated_ms &&
+                   pipeline_view_open(&view, &arena, NULL) == 0;
+    struct publisher_options options = changed ? view.publisher.options : new->options;
     view.publisher = *new;
-    if (changed)
-        view.publisher.options = old->options;
+    view.publisher.options = options;
     scheduler_add_publisher(leadership->scheduler, &view);
     if (changed)
         scheduler_update(leadership->scheduler, old->id, &new->options, new->updated_ms);
+    arena_close(&arena);
 }
 
 void leadership_add_new(struct leadership *leadership, const struct catalog_publisher *known)

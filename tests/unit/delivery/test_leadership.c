@@ -379,6 +379,39 @@ static void test_a_new_target_while_loading_is_not_missed(void **state)
     assert_int_equal(now.circuit.state, CIRCUIT_CLOSED);
 }
 
+static int open_target(struct publisher_options *options, const struct seal_keys *keys,
+                       struct arena *arena, struct error *error)
+{
+    (void)keys;
+    (void)arena;
+    (void)error;
+    options->target = slice_text("http://r");
+    return 0;
+}
+
+/* A page has the mask of a secret target, and the catalog the target itself. */
+static void test_a_sealed_target_keeps_its_outage_after_a_change_while_loading(void **state)
+{
+    struct fixture *fixture = *state;
+    struct encoder entry = {0};
+    struct pipeline_statistics now;
+    struct command_publisher_update update = {
+        .publisher_id = 1, .options = catalog_publisher(fixture->catalog, 1)->publisher.options};
+    struct pipeline_view view = {.publisher = {.id = 1, .topic_id = 1, .options = update.options},
+                                 .opener = &(struct seal_opener){.open_publisher = open_target},
+                                 .next = 1,
+                                 .circuit = {.state = CIRCUIT_OPEN, .next_probe_ms = 1000000}};
+    view.publisher.options.target = slice_text("http://r/***-0123456789ab");
+    update.options.description = slice_text("new");
+    leadership_lead(fixture->leadership, 10);
+    apply_proposal(fixture, 0);
+    command_publisher_update_encode(&entry, 10, &update);
+    apply(fixture, &entry, (struct command_result){.id = 1, .time_ms = 10});
+    read_page(fixture, fixture->epoch, 0, &view, 1);
+    assert_true(leadership_activity(fixture->leadership, 1, 10, &now));
+    assert_int_equal(now.circuit.state, CIRCUIT_OPEN);
+}
+
 /* A pipeline reads everything again after a decision, and a long replay makes dozens of steps a
  * second. */
 static void test_a_replay_does_not_concern_others(void **state)
@@ -615,6 +648,7 @@ int main(void)
         WITH_LEADER(test_a_page_is_read_again_after_an_error),
         WITH_LEADER(test_a_decision_while_loading_is_not_missed),
         WITH_LEADER(test_a_new_target_while_loading_is_not_missed),
+        WITH_LEADER(test_a_sealed_target_keeps_its_outage_after_a_change_while_loading),
         WITH_LEADER(test_a_replay_does_not_concern_others),
         WITH_LEADER(test_ids_after_a_discarded_schedule),
         WITH_LEADER(test_nothing_is_sent_without_a_lease),
