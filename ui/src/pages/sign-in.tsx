@@ -101,8 +101,8 @@ export function SignIn() {
 /** Stands in for a portal whose browser has signed in as somebody else. */
 export function OtherAccount() {
     return (
-        <div class="door">
-            <main role="alert">
+        <div class="door" role="alert">
+            <main>
                 <h1 tabIndex={-1}>Another account is open</h1>
                 <p>This browser has signed in again in another tab, and can use only one account at a time.</p>
                 <p>To use this tab’s account, go back to the page that led you here, and open it again from there.</p>
