@@ -164,7 +164,8 @@ def test_a_client_that_leaves_at_once_is_logged_too(new_cluster):
         connection.close()
 
     def is_over():
-        return [line for line in lines_of(node.log().rpartition("\n")[0]) if line.get("peer") == PEER]
+        whole = node.log().rpartition("\n")[0]
+        return [line for line in lines_of(whole) if line.get("peer") == PEER]
 
     (line,) = wait_until(is_over, "the request has its line")
     was_made = node.get("/api/topics/left").status == 200

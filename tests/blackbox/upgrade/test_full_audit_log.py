@@ -80,4 +80,5 @@ def test_an_old_leader_still_renews_credentials(mixed, tmp_path):
     for letter in "AB":
         secret = "whsec_" + letter * 32
         good(apply(new, tmp_path, file, "--renew-credentials", env={"SECRET": secret}))
-        assert new.post("/api/publishers/1/compare", {"secret": secret}).json()["data"]["changes"] == []
+        compared = new.post("/api/publishers/1/compare", {"secret": secret})
+        assert compared.json()["data"]["changes"] == []
