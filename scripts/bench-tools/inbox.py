@@ -59,7 +59,7 @@ def measure(node: Node, request: str, connections: int) -> tuple[float, float]:
 
 
 def keyed_requests() -> tuple[str, str]:
-    """Returns the same webhook for the plain inbox, and for the one that takes a key from its body."""
+    """Returns one webhook for the plain inbox, and for the one that takes a key from its body."""
     body = json.dumps({"data": {"object": {"id": "pi_7"}}, "text": "x" * (PAYLOAD_BYTES - 48)})
     signature = hmac.digest(SECRET.encode(), body.encode(), "sha256").hex()
     headers = {"x-hub-signature-256": f"sha256={signature}", "x-github-delivery": "@ID@"}
@@ -96,7 +96,8 @@ def print_rows(arguments: argparse.Namespace, what: str, requests: tuple[str, st
     try:
         inbox = {"inbox": "github", "inbox_secret": SECRET}
         node.post("/api/topics", {"name": f"{TOPIC}-inbox", **inbox})
-        node.post("/api/topics", {"name": f"{TOPIC}-keyed", **inbox, "inbox_key": "/data/object/id"})
+        keyed = {**inbox, "inbox_key": "/data/object/id"}
+        node.post("/api/topics", {"name": f"{TOPIC}-keyed", **keyed})
         for connections in CONNECTIONS:
             print_row(node, what, requests, connections, (arguments.seconds + 1) // 2)
     finally:

@@ -141,7 +141,8 @@ def test_a_shop_sends_its_sales_and_then_takes_prices_as_shown(machine):
     urls = {centre: shop, "https://postoffice.example": centre}
     *set_up, forward = replace(prices_at_shop, **urls).splitlines()
     kept = "echo $POSTOFFICE_TOKEN $POSTOFFICE_BEARER_TOKEN"
-    own, bearer = machine.run("\n".join([f"export POSTOFFICE_URL={shop}", *set_up, kept])).split()[-2:]
+    printed = machine.run("\n".join([f"export POSTOFFICE_URL={shop}", *set_up, kept]))
+    own, bearer = printed.split()[-2:]
     machine.start(f"export POSTOFFICE_BEARER_TOKEN={bearer} PULL_TOKEN={pull}\n{forward}")
 
     at_shop = f"POSTOFFICE_TOKEN={own} POSTOFFICE_URL={shop} postoffice"

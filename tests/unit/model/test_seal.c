@@ -364,7 +364,7 @@ static void test_a_file_is_read_as_people_save_it(void **state)
 static void test_a_bad_line_is_named_and_not_repeated(void **state)
 {
     static const char *const lines[] = {"AAECAwQFBgcICQoLDA0ODw==", KEY KEY, "AAEC, not base64",
-                                        "AAEC " KEY};
+                                        ("AAEC " KEY)};
     struct seal_file file;
     struct error error;
     char text[256];
