@@ -11,7 +11,7 @@
 #ifndef POSTOFFICE_LEADER_CLOCK_WATCH_H
 #define POSTOFFICE_LEADER_CLOCK_WATCH_H
 
-#include "src/delivery/leadership.h"
+#include "src/delivery/scheduler/leadership.h"
 #include "src/replication/gateway.h"
 #include "src/replication/proposer.h"
 

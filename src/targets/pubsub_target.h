@@ -14,7 +14,7 @@
 #ifndef POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 #define POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 #include "src/targets/address/resolver.h"
 #include "src/targets/address/target_proxy.h"
 #include "src/targets/client/ca_store.h"

@@ -1,12 +1,12 @@
 /* pull_target.h - carries the requests of HTTP targets (http_target.h) whose URL is pull://: writes
  * each as JSON when a poll fetches it, and reports the result that a later poll brings.
- * src/delivery/pull_queue.h decides which poll gets what.
+ * src/delivery/pull/pull_queue.h decides which poll gets what.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PULL_TARGET_H
 #define POSTOFFICE_TARGETS_PULL_TARGET_H
 
 #include "base/json_write.h"
-#include "src/delivery/pull_queue.h"
+#include "src/delivery/pull/pull_queue.h"
 
 #include <uv.h>
 

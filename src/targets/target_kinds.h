@@ -5,7 +5,7 @@
 #define POSTOFFICE_TARGETS_TARGET_KINDS_H
 
 #include "pull_target.h"
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 
 /* Owns the three targets, and borrows `pull`. */
 struct delivery_target *target_kinds_new(struct delivery_target *http,

@@ -2,12 +2,12 @@
  * these functions, as for the rules of raft/guard (guards.c). */
 #include "mutants.h"
 
-#include "src/delivery/bucket.h"
-#include "src/delivery/order.h"
-#include "src/delivery/pipeline.h"
-#include "src/delivery/pipeline_internal.h"
-#include "src/delivery/releases.h"
-#include "src/delivery/scheduler.h"
+#include "src/delivery/common/bucket.h"
+#include "src/delivery/pipeline/order.h"
+#include "src/delivery/pipeline/pipeline.h"
+#include "src/delivery/pipeline/pipeline_internal.h"
+#include "src/delivery/scheduler/releases.h"
+#include "src/delivery/scheduler/scheduler.h"
 #include "storage/db/deferred.h"
 #include "storage/db/schema.h"
 #include "storage/model/attempt.h"

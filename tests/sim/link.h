@@ -12,7 +12,7 @@
 #define POSTOFFICE_TESTS_SIM_LINK_H
 
 #include "sim.h"
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 #include "storage/model/command.h"
 
 struct node;

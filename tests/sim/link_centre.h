@@ -2,7 +2,7 @@
 #ifndef POSTOFFICE_TESTS_SIM_LINK_CENTRE_H
 #define POSTOFFICE_TESTS_SIM_LINK_CENTRE_H
 
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 #include "storage/model/link_mark.h"
 
 struct node;

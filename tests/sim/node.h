@@ -22,7 +22,7 @@
 #include "raft/cluster/sender.h"
 #include "raft/core/replica.h"
 #include "secrets.h"
-#include "src/delivery/leadership_transfer.h"
+#include "src/delivery/scheduler/leadership_transfer.h"
 #include "src/leader/purge.h"
 #include "src/leader/retention.h"
 #include "src/replication/proposer.h"

@@ -1,8 +1,8 @@
-/* The revocations of permits (src/delivery/permit.h), which can be switched off one by one. The
+/* The revocations of permits (src/delivery/common/permit.h), which can be switched off one by one. The
  * simulation's receivers hear of no recall, as if a sender thread got it arbitrarily late. */
 #include "mutants.h"
 
-#include "src/delivery/pipeline_internal.h"
+#include "src/delivery/pipeline/pipeline_internal.h"
 
 /* Returns the mutant that leaves out this revocation. */
 static enum mutant mutant_for(const struct pipeline *pipeline)

@@ -1,11 +1,11 @@
 /* pullers.h - workers that fetch the requests of pull:// targets from the real queue
- * (src/delivery/pull_queue.h), in the script `pull`. Two share each token. They sleep for seconds,
+ * (src/delivery/pull/pull_queue.h), in the script `pull`. Two share each token. They sleep for seconds,
  * also with a poll open, and lose answers. receivers.h decides what becomes of a fetched request. */
 #ifndef POSTOFFICE_TESTS_SIM_PULLERS_H
 #define POSTOFFICE_TESTS_SIM_PULLERS_H
 
 #include "sim.h"
-#include "src/delivery/pull_queue.h"
+#include "src/delivery/pull/pull_queue.h"
 
 struct command;
 struct node;

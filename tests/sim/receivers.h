@@ -5,7 +5,7 @@
 #define POSTOFFICE_TESTS_SIM_RECEIVERS_H
 
 #include "ledger.h"
-#include "src/delivery/scheduler.h"
+#include "src/delivery/scheduler/scheduler.h"
 
 enum receiver_mode {
     RECEIVER_QUICK,

@@ -4,7 +4,7 @@
 #define POSTOFFICE_TARGETS_CLOUDEVENT_H
 
 #include "base/codec.h"
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 
 void cloudevent_write(struct encoder *out, const struct delivery_send *send, const char *public_id);
 

@@ -9,7 +9,7 @@
 #define POSTOFFICE_TARGETS_PUBSUB_MESSAGE_H
 
 #include "base/codec.h"
-#include "src/delivery/target.h"
+#include "src/delivery/common/target.h"
 
 /* Google's limits. */
 enum {

@@ -2,7 +2,7 @@
 #ifndef POSTOFFICE_TESTS_PIPELINE_FIXTURE_H
 #define POSTOFFICE_TESTS_PIPELINE_FIXTURE_H
 
-#include "src/delivery/pipeline.h"
+#include "src/delivery/pipeline/pipeline.h"
 
 enum { NOW_MS = 1000000, FIXTURE_MESSAGES = 8 };
 

@@ -2,7 +2,7 @@
 
 #include "base/memory.h"
 #include "event_queue.h"
-#include "src/delivery/backoff.h"
+#include "src/delivery/common/backoff.h"
 #include "tests/sim/dice.h"
 
 #include <stdlib.h>

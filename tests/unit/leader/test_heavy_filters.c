@@ -2,7 +2,7 @@
 #include "tests/unit/storage/fixture.h"
 
 #include "base/bounds.h"
-#include "src/delivery/delivery_read.h"
+#include "src/delivery/scheduler/delivery_read.h"
 #include "storage/model/feature_level.h"
 #include "storage/query/query_replay.h"
 

@@ -1,6 +1,6 @@
 /* Compares signatures with those of the npm library `standardwebhooks`: recorded ones, and for
  * random bodies if POSTOFFICE_NODE_MODULES names the folder where it is installed. */
-#include "src/delivery/backoff.h"
+#include "src/delivery/common/backoff.h"
 #include "src/targets/request/signature.h"
 
 #include <setjmp.h>
