@@ -296,7 +296,6 @@ static struct outgoing *outgoing_new(struct channel *channel, const struct frame
 void channel_write(struct channel *channel, const struct frame *frame,
                    const struct frame_size *size)
 {
-    struct transport_statistics *statistics = &channel->peer->transport->statistics;
     struct outgoing *outgoing = outgoing_new(channel, frame, size);
     if (channel->queue.first == NULL)
         channel->queue.first = outgoing;
@@ -306,8 +305,6 @@ void channel_write(struct channel *channel, const struct frame *frame,
     channel->pinged = frame->type == FRAME_PING;
     channel->queued_bytes += outgoing->bytes;
     channel->pushed_bytes += outgoing->bytes;
-    statistics->frames_sent++;
-    statistics->bytes_sent += outgoing->bytes;
     if (channel->kind == CHANNEL_CALLS && channel->queued_bytes < GATHERED_BYTES)
         uv_idle_start(&channel->turn_end, on_turn_end);
     else
