@@ -34,18 +34,3 @@ run_suites() { # $1: the suites to choose from, then the chosen ones; none: all
 
 nightly() { run_suites "${nightly_suites[*]}" "$@"; }
 release() { run_suites "${release_suites[*]}" "$@"; }
-
-# --slow is another name for --release. It also takes suites of the night, and two other names.
-slow() {
-    local suite
-    local -a chosen=()
-    [ $# -gt 0 ] || set -- "${release_suites[@]}"
-    for suite in "$@"; do
-        case "$suite" in
-        weather) suite=blackbox ;;
-        release) suite=packages ;;
-        esac
-        [[ " ${chosen[*]} " == *" $suite "* && -n "$suite" ]] || chosen+=("$suite")
-    done
-    run_suites "${nightly_suites[*]} ${release_suites[*]}" "${chosen[@]}"
-}

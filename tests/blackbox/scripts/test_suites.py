@@ -81,9 +81,6 @@ def test_a_failed_build_ends_only_its_own_suite(dry_run):
 @pytest.mark.parametrize(
     "other, usual",
     [
-        ("--slow", "--release"),
-        ("--slow blackbox weather", "--nightly blackbox"),
-        ("--slow released release", "--release released packages"),
         ("--threads", "--release threads"),
         ("--kubernetes", "--release kubernetes"),
     ],

@@ -25,7 +25,7 @@ enum { SEEDS = 20 };
 #else
 enum { SEEDS = 200 };
 #endif
-enum { DEFAULT_SEEDS = 50 }; /* The night runs all SEEDS, of which none may miss a bound. */
+enum { DEFAULT_SEEDS = 50 }; /* --nightly runs all SEEDS; none of them may miss a bound. */
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
