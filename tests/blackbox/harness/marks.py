@@ -17,7 +17,7 @@ MARKS = {
     "release_only": "not for a sanitized program",
     "on_disk": "its nodes have the real disk and segments of the default size",
     "large_entries": "its nodes have segments of the default size, which also limits an entry",
-    "no_key": "it expects plain secrets or gives its own keys: POSTOFFICE_TEST_SECRETS_KEY adds none",
+    "no_key": "it needs plain secrets or has its own keys: POSTOFFICE_TEST_SECRETS_KEY adds none",
     "long": "it takes half a minute or more, so it starts first",
     "cluster": "it has several members; set by itself where a test or fixture names Cluster",
 }

@@ -77,7 +77,7 @@ def all_that_shows(node):
 
 
 def draw_change(dice, url):
-    """Few values, so that many changes repeat the stored one, or take another publisher's target."""
+    """Few values, so that many changes repeat the stored one, or take the target of another."""
     path = dice.choice(["a", "b", "%61", "c"])
     choices = {
         "target": [f"{url}/{path}"],
@@ -87,7 +87,9 @@ def draw_change(dice, url):
         "headers": [{"x-a": "1"}, {"x-a": "2"}, {"x-a": "***", "x-b": "1"}, None],
         "description": ["d", "e"],
     }
-    return {name: dice.choice(choices[name]) for name in dice.sample([*choices], dice.randint(1, 3))}
+    return {
+        name: dice.choice(choices[name]) for name in dice.sample([*choices], dice.randint(1, 3))
+    }
 
 
 SECRETS = [signing_secret() for _ in range(3)]
@@ -155,7 +157,8 @@ def test_a_node_without_its_key_stops_and_keeps_its_data(
     for keys in ([], [new_key()], ["none"]):
         node.log_path.write_text("")
         assert give_keys(node, tmp_path, *keys).start(wait=False).wait_exit() == 1
-        assert f"key {id_of(key)}, which this node lacks: add it to --secrets-key-file" in node.log()
+        remedy = f"key {id_of(key)}, which this node lacks: add it to --secrets-key-file"
+        assert remedy in node.log()
         assert "repair" not in node.log()
     assert receiver.arrived() == []
     give_keys(node, tmp_path, key).start()
@@ -196,7 +199,8 @@ def test_offline_commands_need_no_key_and_name_it(new_node, receiver, authority,
     (backup := tmp_path / "backup").write_bytes(backup_bytes(node))
     node.kill()
     for subject in (backup, f"--data-dir={node.directory}"):
-        assert json.loads(run_program("check", subject, "--json").stdout)["secrets_keys"] == [id_of(key)]
+        report = json.loads(run_program("check", subject, "--json").stdout)
+        assert report["secrets_keys"] == [id_of(key)]
         assert id_of(key) in run_program("check", subject).stdout
     compacted = run_program("compact", f"--data-dir={node.directory}")
     assert f"--secrets-key-file must have the key {id_of(key)}." in compacted.stdout
@@ -232,7 +236,7 @@ def test_a_bad_file_stops_the_start(new_node, tmp_path, text):
 
 
 def test_a_session_outlives_a_restart_but_not_the_key(new_node, tmp_path):
-    """The node starts without a key first, and so has a file that older copies of its disk have too."""
+    """The node first starts without a key, so it has a file that older disk copies have too."""
     node = new_node()
     token = node.post("/api/tokens", {"name": "me", "role": "admin"}).json()["data"]["token"]
     statuses = []

@@ -1,4 +1,4 @@
-"""Keys are switched on, rotated and switched off by edits in any order, and nothing else shows it."""
+"""Keys are switched on, rotated and switched off in any order, and nothing else shows it."""
 
 import os
 import shutil
@@ -24,8 +24,12 @@ pytestmark = pytest.mark.no_key
 def looks(node, records):
     """Returns what a reseal must leave as it is."""
     answers = [node.get(path) for path in (*map(records.path_of, records.ids), "/api/topics/idle")]
-    rows = [node.get(f"/api/{path}").json() for path in ("history?type=publisher", "history?type=topic")]
-    audit = [row for row in node.get("/api/audit").json()["data"] if row["action"] != "cluster.transfer"]
+    rows = [
+        node.get(f"/api/{path}").json() for path in ("history?type=publisher", "history?type=topic")
+    ]
+    audit = [
+        row for row in node.get("/api/audit").json()["data"] if row["action"] != "cluster.transfer"
+    ]
     return [each.headers["etag"] for each in answers], rows, audit
 
 
@@ -64,9 +68,13 @@ def test_a_key_is_used_only_when_all_members_have_it(new_cluster, receiver, auth
         assert node.stop() == 0
         give_keys(node, tmp_path, key).start()
     cluster.make_leader(first)
-    wait_until(lambda: wait_headline(first, "secrets")[0].startswith("Nodes 1 and 3 differ"), "it says who")
+    wait_until(
+        lambda: wait_headline(first, "secrets")[0].startswith("Nodes 1 and 3 differ"), "it says who"
+    )
     assert last.stop() == 0
-    wait_until(lambda: "not in use yet" in wait_headline(first, "secrets")[0], "it waits for node 3")
+    wait_until(
+        lambda: "not in use yet" in wait_headline(first, "secrets")[0], "it waits for node 3"
+    )
     assert state(first) == {"key": None, "waiting_records": 0}
     give_keys(last, tmp_path, key).start()
     for node in cluster.nodes:
@@ -77,7 +85,9 @@ def test_a_key_is_used_only_when_all_members_have_it(new_cluster, receiver, auth
 
 
 @pytest.mark.long
-def test_no_order_of_edits_and_restarts_stops_a_node(new_cluster, receiver, authority, tmp_path, seed):
+def test_no_order_of_edits_and_restarts_stops_a_node(
+    new_cluster, receiver, authority, tmp_path, seed
+):
     """Nodes get each new first line in any order, and some skip one."""
     keys = [new_key()]
     cluster = new_cluster(make=with_keys(tmp_path, *keys))
@@ -128,12 +138,16 @@ def test_the_state_shows_in_status_the_api_and_metrics(new_node, tmp_path):
     assert series["postoffice_secrets_waiting_records"] == 0
     assert id_of(key) in good(run_at(node, "status"))
     assert f"encrypted with key {id_of(key)}; records that wait: 0" in on_terminal(node, "status")
-    (narrow,) = (line for line in on_terminal(node, "status", columns=40).splitlines() if id_of(key) in line)
+    (narrow,) = (
+        line for line in on_terminal(node, "status", columns=40).splitlines() if id_of(key) in line
+    )
     assert len(narrow) <= 40
 
 
 @pytest.mark.on_disk
-def test_a_rotation_waits_on_a_full_disk_and_then_ends(volumes, new_node, receiver, authority, tmp_path):
+def test_a_rotation_waits_on_a_full_disk_and_then_ends(
+    volumes, new_node, receiver, authority, tmp_path
+):
     old, new, disk = new_key(), new_key(), volumes(400 * MIB)
     node = new_node("--min-free-bytes=0", directory=disk / "data", start=False)
     records = Records(receiver, authority).create(give_keys(node, tmp_path, old).start())

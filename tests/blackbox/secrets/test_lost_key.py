@@ -9,7 +9,15 @@ from steps.access import patch
 from steps.cli import apply, good, run_at
 from steps.clustering import recover
 from steps.delivery import verify
-from steps.encryption import Records, backup_bytes, give_keys, new_key, signing_secret, state, wait_key
+from steps.encryption import (
+    Records,
+    backup_bytes,
+    give_keys,
+    new_key,
+    signing_secret,
+    state,
+    wait_key,
+)
 from steps.inbox import change, post
 from steps.metrics import scrape
 from steps.monitoring import wait_headline
@@ -68,9 +76,12 @@ def test_nothing_is_sent_or_taken_until_there_are_new_secrets(lose_key, receiver
     assert node.post(f"/api/publishers/{records.ids['plain']}/resume").status == 200
     receiver.wait_messages([waiting])
     assert state(node) is None
-    assert all(post(node, "in", secret=secret).status == 404 for secret in ("", "***", *records.inbox))
+    assert all(
+        post(node, "in", secret=secret).status == 404 for secret in ("", "***", *records.inbox)
+    )
     idle = shown(node, "idle")
-    assert (idle["origin_host"], idle["recovery_enabled"]) == (f"http://127.0.0.1:{receiver.port}/", False)
+    assert idle["origin_host"] == f"http://127.0.0.1:{receiver.port}/"
+    assert idle["recovery_enabled"] is False
     assert node.post(f"{records.path_of('hidden')}/resume").status == 409
     assert patch(node, records.ids["hidden"], description="d", active=True).status == 409
     assert {each.path for each in receiver.arrived()} == {"/hook/plain"}
@@ -79,9 +90,12 @@ def test_nothing_is_sent_or_taken_until_there_are_new_secrets(lose_key, receiver
     wait_key(give_keys(node, tmp_path, key := new_key()).start(), key)
     secret = signing_secret()
     assert patch(node, records.ids["signed"], secret=secret, active=True).status == 200
-    assert patch(node, records.ids["hidden"], target=f"{receiver.url}/new", active=True).status == 200
+    resumed = patch(node, records.ids["hidden"], target=f"{receiver.url}/new", active=True)
+    assert resumed.status == 200
     assert all(patch(node, records.ids[name], description="d").status == 200 for name in LOST)
-    receiver.wait_for(lambda requests: len({each.path for each in requests}) == 3, "both publishers")
+    receiver.wait_for(
+        lambda requests: len({each.path for each in requests}) == 3, "both publishers"
+    )
     sent = {each.path: each for each in receiver.arrived() if each.message_id == waiting}
     assert set(sent) == {"/hook/plain", "/hook/signed", "/hook/new"}
     signed = sent["/hook/signed"]
@@ -91,9 +105,15 @@ def test_nothing_is_sent_or_taken_until_there_are_new_secrets(lose_key, receiver
     assert post(node, "in", secret="new secret").status == 200
 
 
-def test_a_definitions_file_gives_the_secrets_back_and_resumes_nothing(lose_key, receiver, tmp_path):
+def test_a_definitions_file_gives_the_secrets_back_and_resumes_nothing(
+    lose_key, receiver, tmp_path
+):
     node, records, waiting = lose_key("recover")
-    env = {"URL": f"{receiver.url}/{records.path}", "SECRET": records.signing[0], "TOKEN": records.bearer}
+    env = {
+        "URL": f"{receiver.url}/{records.path}",
+        "SECRET": records.signing[0],
+        "TOKEN": records.bearer,
+    }
     wanted = {
         "hidden": {"target": {"env": "URL"}, "target_is_secret": True},
         "signed": {"target": f"{receiver.url}/signed", "secret": {"env": "SECRET"},
@@ -105,7 +125,9 @@ def test_a_definitions_file_gives_the_secrets_back_and_resumes_nothing(lose_key,
     assert set(reasons(node, records)) == set(LOST)
     for name in wanted:
         assert node.post(f"{records.path_of(name)}/resume").status == 200
-    receiver.wait_for(lambda requests: len({each.path for each in requests}) == 3, "both publishers")
+    receiver.wait_for(
+        lambda requests: len({each.path for each in requests}) == 3, "both publishers"
+    )
     sent = {each.path: each for each in receiver.arrived() if each.message_id == waiting}
     assert set(sent) == {"/hook/plain", "/hook/signed", f"/hook/{records.path}"}
     assert verify(sent["/hook/signed"], records.signing[0])

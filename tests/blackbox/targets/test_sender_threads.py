@@ -212,7 +212,9 @@ def test_a_node_whose_sender_hangs_exits_and_another_delivers(new_cluster, recei
     leader.publisher(receiver.url)
     with frozen(*wait_senders(leader)):
         message = leader.publish(1)["id"]
-        wait_until(lambda: "a sender thread hangs" in leader.log(), "it gives up", 4 * STALL_SECONDS)
+        wait_until(
+            lambda: "a sender thread hangs" in leader.log(), "it gives up", 4 * STALL_SECONDS
+        )
         stat = Path(f"/proc/{leader.process.pid}/stat")
         wait_until(lambda: stat.read_text().split(") ")[1][0] == "Z", "it has exited")
     assert leader.wait_exit() == 1

@@ -1,4 +1,4 @@
-"""A cluster with a member of 1.3.0 keeps its secrets plain and says so, and encrypts after the upgrade."""
+"""With a member of 1.3.0, secrets stay plain and the cluster says so, until the upgrade."""
 
 from pathlib import Path
 

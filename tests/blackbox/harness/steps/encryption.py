@@ -78,16 +78,16 @@ def backup_bytes(node):
 
 
 class Records:
-    """Topics and publishers with every kind of secret. The publishers of `orders` send to the receiver."""
+    """Topics and publishers with every kind of secret. Those of `orders` send to the receiver."""
 
     def __init__(self, receiver, authority):
         self.receiver = receiver
         self.certificate, self.private_key = (each.read_text() for each in authority.issue("me"))
         self.signing = [signing_secret() for _ in range(3)]
         self.inbox = [word("inbox") for _ in range(2)]
-        self.bearer, self.header, self.password, self.path, self.oauth, self.origin, self.link = map(
-            word, ["bearer", "header", "password", "path", "oauth", "origin", "link"]
-        )
+        self.bearer, self.header, self.password = word("bearer"), word("header"), word("password")
+        self.path, self.oauth = word("path"), word("oauth")
+        self.origin, self.link = word("origin"), word("link")
         self.all = {
             *self.signing, *self.inbox, self.bearer, self.header, self.password, self.path,
             self.oauth, self.origin, self.link, self.private_key.splitlines()[2],
@@ -98,7 +98,8 @@ class Records:
         url = self.receiver.url
         node.topic()
         node.topic("in", inbox="github", inbox_secret=self.inbox[0])
-        assert node.request("PATCH", "/api/topics/in", {"inbox_secret": self.inbox[1]}).status == 200
+        rotated = node.request("PATCH", "/api/topics/in", {"inbox_secret": self.inbox[1]})
+        assert rotated.status == 200
         node.topic("idle", origin_host=f"http://me:{self.origin}@127.0.0.1:{self.receiver.port}/")
         publishers = {
             "plain": {"target": f"{url}/plain"},
@@ -110,8 +111,9 @@ class Records:
                       "oauth_client_id": CLIENT, "oauth_client_secret": self.oauth},
             "tls": {"topic": "idle", "target": url.replace("http", "https"),
                     "client_certificate": self.certificate, "client_key": self.private_key},
-            "link": {"topic": "idle", "target": f"http://127.0.0.1:{self.receiver.port}/api/topics/far",
-                     "type": "postoffice", "bearer_token": self.link, "active": False},
+            "link": {"topic": "idle", "type": "postoffice", "bearer_token": self.link,
+                     "target": f"http://127.0.0.1:{self.receiver.port}/api/topics/far",
+                     "active": False},
         }  # fmt: skip
         self.ids = {name: node.publisher(**each)["id"] for name, each in publishers.items()}
         for secret in self.signing[1:]:
@@ -132,7 +134,8 @@ class Records:
 
         requests = wait_until(arrived, "all publishers have sent it")
         assert set(requests) == {"plain", "signed", "basic", self.path}
-        signed, basic = requests["signed"], base64.b64encode(f"me:{self.password}".encode()).decode()
+        signed = requests["signed"]
+        basic = base64.b64encode(f"me:{self.password}".encode()).decode()
         assert all(verify(signed, secret) for secret in self.signing)
         assert signed.headers["authorization"] == f"Bearer {self.bearer}"
         assert signed.headers["x-key"] == self.header
