@@ -456,7 +456,18 @@ export interface paths {
         put?: never;
         /**
          * Pull deliveries
-         * @description A long poll that fetches the requests of all publishers whose target is `pull://NAME/PATH`, where NAME is the name of the caller's token. The roles `monitor` and `backup` cannot poll. The same call reports the results of requests fetched earlier. A poll that has waited for a second returns empty when work arrives, so poll again at once. A poll is safe to retry. A large response takes long on a slow network. Beyond 64 KiB, each further 4 KiB therefore adds a second to the timeout of its requests, which is four minutes for a full response. To avoid that, poll with `"reading": false`, which adds only five seconds. While the response is still arriving, send `{"max": 0, "fetcher": NAME, "reading": true}` every few seconds on a second connection, which restarts the timeout. `postoffice forward` does this, and goes back to the full extension if congestion delays those polls until a response times out. With `at_most_once`, requests always get the full extension, because a timeout would make their messages ambiguous.
+         * @description Fetches the requests of all publishers whose target is `pull://NAME/PATH`, where NAME is the name of the caller's token, and reports the results of earlier requests. The roles `monitor` and `backup` cannot poll.
+         *
+         *     It is a long poll, and safe to retry. If work arrives after it has waited for a second, it returns empty, so poll again at once.
+         *
+         *     A large response takes long on a slow network, so it extends the timeout of its requests:
+         *
+         *     | the poll has | the timeout grows by |
+         *     |---|---|
+         *     | no `reading` | a second for each 4 KiB beyond 64 KiB, which is four minutes for a full response |
+         *     | `"reading": false` | five seconds. While the response arrives, restart the timeout every few seconds with `{"max": 0, "fetcher": NAME, "reading": true}` on a second connection. |
+         *
+         *     Requests with `at_most_once` always get the long extension, because a timeout would make their messages ambiguous. `postoffice forward` uses the short one, and goes back to the long one if congestion delays those polls until a response times out.
          */
         post: operations["pull"];
         delete?: never;
