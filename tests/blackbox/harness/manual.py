@@ -5,10 +5,18 @@ import re
 from node import ROOT
 
 
-def blocks(page, kind="sh"):
-    """The blocks of a page, without the indentation of a list."""
-    found = re.findall(rf"^( *)```{kind}\n(.*?)^ *```$", (ROOT / page).read_text(), re.S | re.M)
+def blocks(page, kind="sh", under=None):
+    """The blocks of a page, or those under one heading, without the indentation of a list."""
+    text = (ROOT / page).read_text()
+    if under is not None:
+        text = re.search(rf"^#+ {re.escape(under)}\n(.*?)(?=^##|\Z)", text, re.S | re.M)[1]
+    found = re.findall(rf"^( *)```{kind}\n(.*?)^ *```$", text, re.S | re.M)
     return [re.sub(f"^{indent}", "", text, flags=re.M) for indent, text in found]
+
+
+def exchanges(block):
+    """The commands of a console block, each with its output. Indented lines continue a command."""
+    return re.findall(r"^\$ (.*\n(?:    .*\n)*)((?:(?!\$ ).*\n)*)", block, re.M)
 
 
 def replace(text, **words):

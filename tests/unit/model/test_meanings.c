@@ -21,7 +21,7 @@ static void read_row(char *line, unsigned *meanings)
     for (unsigned i = 0; i < sizeof words / sizeof *words; i++)
         said |= strstr(line, words[i]) != NULL ? 1u << i : 0;
     do
-        meanings[strtoul(line + 1, &line, 10) % STATUSES] = said;
+        meanings[strtoul(line + 1, &line, 10) % STATUSES] |= said; /* 503 has two rows. */
     while (*line == ',');
 }
 

@@ -1,0 +1,116 @@
+"""A reader who follows a guide from top to bottom sees the output that it shows."""
+
+import re
+import shlex
+
+import pytest
+
+from manual import blocks, exchanges, wait_ready
+from marks import release_only
+from node import wait_until
+from sandbox import why_not
+
+pytestmark = [release_only, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
+
+# These commands only look, so they are repeated until the node has done its work.
+LOOKS = r"postoffice (search|explain|audit|status|\w+ (list|show|request|refusals))|curl .*/metrics"
+DIFFERS_FROM_RUN_TO_RUN = {
+    "TIME": r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+Z)?|\d\d:\d\d:\d\d|\b\d{10}\b",
+    "ID": r"\b(msg_|po_|whsec_)[\w+/=-]{20,}|\b[0-9a-f]{12,}\b",
+    "DURATION": r"\b\d+( ms|s)\b",
+}
+
+
+def steady(text):
+    for name, pattern in DIFFERS_FROM_RUN_TO_RUN.items():
+        text = re.sub(pattern, name, " ".join(text.split()))
+    return text
+
+
+def expect_eventually(read, shown, fits=str.__eq__):
+    try:
+        wait_until(lambda: fits(steady(read()), steady(shown)), "the output is as shown")
+    except AssertionError:
+        assert steady(read()) == steady(shown)
+        raise
+
+
+class Reader:
+    """Types the examples of a page into a terminal, which keeps its variables."""
+
+    def __init__(self, machine, page):
+        self.machine, self.page = machine, page
+        self.unread = blocks(page, "console")
+        self.receiver = self.received = None
+        machine.run("touch .variables")
+
+    def type(self, command, answer=""):
+        script = f"stty cols 200; . ./.variables; set -a\n{command}\nexport -p >.variables"
+        terminal = f"SHELL=/bin/bash script -qec {shlex.quote(script)} /dev/null"
+        return self.machine.run(f"echo {answer} | {terminal}" if answer else terminal)
+
+    def follow(self, heading, count=None):
+        """Runs the next examples under this heading, or all that are left there."""
+        left = [each for each in blocks(self.page, "console", heading) if each in self.unread]
+        assert left, heading
+        for block in left[:count]:
+            self.unread.remove(block)
+            for command, shown in exchanges(block):
+                if re.match(LOOKS, command):
+                    expect_eventually(lambda again=command: self.type(again), shown)
+                elif "[y/N] y\n" in shown:  # The terminal echoes the answer before the question.
+                    told = self.type(command, "y").replace("y\n", "", 1)
+                    assert steady(told) == steady(shown.replace("[y/N] y", "[y/N]"))
+                else:
+                    assert steady(self.type(command)) == steady(shown)
+
+    def serve(self, command="postoffice serve", port=4000):
+        node, _ = self.machine.start(command)
+        wait_ready(self.machine, port)
+        return node
+
+    def listen(self, flags=""):
+        self.stop_listening()
+        self.receiver, self.received = self.machine.start(f"postoffice listen {flags}")
+        wait_until(lambda: "listening" in self.received(), "the receiver is up")
+
+    def stop_listening(self):
+        if self.receiver is not None:
+            self.machine.end(self.receiver)
+            self.receiver = None
+
+    def expect_received(self, heading):
+        (shown,) = blocks(self.page, "text", heading)
+        expect_eventually(self.received, shown, str.endswith)
+
+
+@pytest.fixture
+def read(machine):
+    """Opens a page. The test fails if it leaves out one of the page's examples."""
+    readers = []
+
+    def open_page(page):
+        readers.append(Reader(machine, page))
+        return readers[-1]
+
+    yield open_page
+    assert sum(len(reader.unread) for reader in readers) == 0
+
+
+def test_delivery(read):
+    reader = read("docs/delivery.md")
+    reader.serve()
+    reader.type("postoffice topic create orders")
+    reader.type("postoffice publisher create -t orders --target http://127.0.0.1:8000/")
+    reader.listen("--status 500")
+    reader.follow("Retries", 1)
+    reader.listen()
+    reader.follow("Retries")
+    reader.listen("--status 422")
+    reader.follow("When Postoffice gives up")
+    reader.follow("Endpoints that may be abandoned")
+    reader.stop_listening()
+    for heading in ("Circuit breaker", "Planned downtime", "Rate limits", "Concurrency"):
+        reader.follow(heading)
+    reader.listen("8001 --status 502")
+    reader.follow("At most once")
