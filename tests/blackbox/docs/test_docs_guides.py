@@ -20,6 +20,22 @@ DIFFERS_FROM_RUN_TO_RUN = {
     "DURATION": r"\b\d+( ms|s)\b",
 }
 
+# It closes the connection after each response.
+HTTPS_RECEIVER = """import http.server as h, ssl
+class R(h.BaseHTTPRequestHandler):
+    def do_POST(r):
+        r.rfile.read(int(r.headers["content-length"]))
+        r.send_response(200)
+        r.send_header("content-length", "0")
+        r.end_headers()
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("erp.pem", "erp.key")
+server = h.HTTPServer(("127.0.0.1", 443), R)
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+print("listening", flush=True)
+server.serve_forever()
+"""
+
 
 def steady(text):
     for name, pattern in DIFFERS_FROM_RUN_TO_RUN.items():
@@ -45,6 +61,7 @@ class Reader:
         machine.run("touch .variables")
 
     def type(self, command, answer=""):
+        """Returns what the command prints, which includes its errors."""
         script = f"stty cols 200; . ./.variables; set -a\n{command}\nexport -p >.variables"
         terminal = f"SHELL=/bin/bash script -qec {shlex.quote(script)} /dev/null"
         return self.machine.run(f"echo {answer} | {terminal}" if answer else terminal)
@@ -114,3 +131,25 @@ def test_delivery(read):
         reader.follow(heading)
     reader.listen("8001 --status 502")
     reader.follow("At most once")
+
+
+def test_targets(machine, read):
+    for name, host in (("shop", "shop.example"), ("erp", "erp.example.com")):
+        machine.run(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+            f"-subj /CN={host} -keyout {name}.key -out {name}.pem"
+        )
+    (machine.home / "shop.secret").write_text("a secret\n")
+    (machine.home / "erp.py").write_text(HTTPS_RECEIVER)
+    _, told = machine.start("python3 erp.py")
+    wait_until(told, "the receiver is up")
+    reader = read("docs/targets.md")
+    reader.serve()
+    machine.run("postoffice topic create orders")
+    for heading in ("Credentials", "Client certificates (mTLS)", "OAuth 2.0"):
+        reader.follow(heading)
+    machine.run(blocks("docs/targets.md", under="Self-signed certificates")[0])
+    reader.follow("Self-signed certificates")
+    reader.listen("--delay 10s")
+    reader.follow("Timeouts and slow networks")
+    reader.follow("TLS handshakes")
