@@ -1,10 +1,10 @@
 /* permit.h - lets another thread decide whether a dispatched request may still go out, without
  * asking the loop.
  *
- * Each pipeline has an *issuer*, and each of its requests carries a *permit*. The permit holds until
- * its deadline, unless the issuer revokes it, or a Retry-After holds the publisher. Whenever a permit
- * lets a request go, pipeline_admit() would too, which the simulation checks. So each new reason to
- * hold a request must revoke its permit.
+ * Each pipeline has an *issuer*, and each of its requests carries a *permit*. A permit is valid
+ * until its deadline, unless the issuer revokes it or a Retry-After holds the publisher back.
+ * Whenever a permit lets a request go, pipeline_admit() would too, which the simulation checks. So
+ * each new reason to hold a request back must revoke its permit.
  *
  * Times are wall-clock milliseconds. */
 #ifndef POSTOFFICE_DELIVERY_PERMIT_H
@@ -15,8 +15,9 @@
 struct permit_issuer;
 
 struct permit {
-    struct permit_issuer *issuer; /* Take a reference to keep it. NULL: the request is a test. */
-    uint32_t generation;          /* The number of revocations before this permit. */
+    /* The issuer; take a reference to keep it. NULL: the request is a test. */
+    struct permit_issuer *issuer;
+    uint32_t generation; /* The number of revocations before this permit. */
     uint64_t dispatched_ms;
     uint64_t until_ms;
 };
@@ -28,27 +29,30 @@ void permit_issuer_ref(struct permit_issuer *issuer);
 void permit_issuer_unref(struct permit_issuer *issuer);
 
 struct permit permit_issue(struct permit_issuer *issuer, uint64_t dispatched_ms, uint64_t until_ms);
-/* Ends all permits that it has issued. */
+/* Invalidates all permits that the issuer has issued so far. */
 void permit_issuer_revoke(struct permit_issuer *issuer);
-/* Revokes them too, and notes that nobody waits for their results. */
+/* Revokes all permits of the issuer, and notes that nobody waits for the results of their
+ * requests. */
 void permit_issuer_close(struct permit_issuer *issuer);
 bool permit_issuer_is_closed(const struct permit_issuer *issuer);
-/* Lets no request go before this time, in place of an earlier hold. */
+/* Holds all of the issuer's requests back until this time. It replaces any earlier hold. */
 void permit_issuer_hold(struct permit_issuer *issuer, uint64_t until_ms);
 /* Sets the rate limit at which requests go out, as bucket_limit() does. */
 void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t now_ms);
-/* Returns a copy of that limit's bucket. */
+/* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);
 
 /* ---- On any thread ---- */
 
 /* Returns whether the request may go out now, apart from the rate limit. */
 bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
-/* Takes the request's token of the rate limit. Returns false if there is none. */
+/* Takes a token from the rate limit's bucket for the request. Returns false if the bucket is
+ * empty. */
 bool permit_take_token(const struct permit *permit, uint64_t now_ms);
 
 /* Suspends all permits of the issuer while a response with Retry-After is on its way to the loop,
- * which alone knows whether that holds the publisher. Resume them once it has been reported. */
+ * because only the loop knows whether that response holds the publisher back. Resume the permits
+ * once the response has been reported. */
 void permit_issuer_suspend(struct permit_issuer *issuer);
 void permit_issuer_resume(struct permit_issuer *issuer);
 

@@ -1,7 +1,9 @@
-/* pace.h - finds how many requests a second a target takes that refuses some; without I/O.
+/* pace.h - finds how many requests a second a target accepts, once it has refused some; without
+ * I/O.
  *
- * A *run* lasts from one refusal to the next, with successes between them. The target had nothing
- * saved up at either end, so the run *proves* that its limit is at least what it took meanwhile.
+ * A *run* lasts from one refusal to the next, with successes between them. The target's rate
+ * limiter had no spare capacity at either end. So the run *proves* that the limit is at least the
+ * rate at which the target accepted requests during the run.
  *
  *          measured              refused
  *     FREE ---------> RAMP <===============> HOLD ---. refused: a lower rate, and less trust
@@ -9,9 +11,11 @@
  *      |    no refusal |                       |
  *      `---------------'-----------------------' no trust is left: a *rest* of some minutes
  *
- * The rate is a base, plus a part that doubles each second and equals the base at the *knee*. So no
- * throttle outlasts its cause. A real limit refuses on the ramp; refusals that ignore the load also
- * come during the hold. In each state, waits double while the target takes next to nothing.
+ * The rate is a base, plus a part that doubles each second. That part is negligible during the
+ * *hold*, grows during the *ramp*, and equals the base at the *knee*. So throttling ends soon after
+ * its cause does. A real limit causes refusals on the ramp, while refusals that do not depend on
+ * the load also come during the hold. In each state, the gap between requests doubles while the
+ * target accepts almost nothing.
  *
  * Times are milliseconds. Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_PACE_H
@@ -20,31 +24,37 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Zero-initialised: free. */
+/* A zero-initialised pace does not limit requests. */
 struct pace {
-    double base;         /* Requests a second; 0: no limit. */
-    double proven;       /* The base's floor; above it, the base is a guess. */
-    double burst;        /* Requests that a guess allows for; it grows with each wrong one. */
-    double trust;        /* That the load causes the refusals. */
-    double knee_ms;      /* Without a limit: the end of the rest. */
-    double wait_ms;      /* The backoff. */
-    double next_ms;      /* Of the next request. */
-    uint64_t refused_ms; /* The last reaction. */
-    uint64_t run_ms;     /* When the run began, ... */
-    uint32_t first;      /* ... and the number of its first request, plus its refusals. */
-    uint32_t sent;       /* The number of the next request. */
+    double base;   /* The base rate in requests a second; 0: no limit. */
+    double proven; /* The rate that runs have proved. A base above it is a guess. */
+    /* The assumed burst size of the target's rate limit, in requests. It grows with each wrong
+     * guess. */
+    double burst;
+    /* A score of the evidence that our load causes the refusals. Below 0, pacing stops. */
+    double trust;
+    /* When the ramp has doubled the base rate. While the base is 0: when the rest ends. */
+    double knee_ms;
+    double wait_ms;      /* The gap between requests while the target refuses nearly all of them. */
+    double next_ms;      /* When the next request may be sent. */
+    uint64_t refused_ms; /* When the pace last reacted to a refusal. */
+    uint64_t run_ms;     /* When the current run began. */
+    /* The number of the run's first request, raised by one for each request that the target did not
+     * accept. So `sent - first` counts the accepted requests. */
+    uint32_t first;
+    uint32_t sent; /* The number of the next request. */
 };
 
 /* A request that has ended. */
 struct paced_request {
-    uint32_t number; /* What pace_sent() returned. */
+    uint32_t number; /* The request's number from pace_sent(). */
     uint64_t sent_ms;
-    uint32_t ahead;  /* Messages of other requests in flight then, ... */
-    uint32_t others; /* ... and now. */
-    uint32_t older;  /* Of a refusal: those of the others that were sent before it. */
+    uint32_t ahead;  /* Messages of other requests in flight when this one was sent. */
+    uint32_t others; /* Messages of other requests in flight when this one ended. */
+    uint32_t older;  /* How many of `others` were sent earlier; set only for a refusal. */
     bool is_full;    /* Most of the window was in use. */
     uint32_t duration_ms;
-    uint32_t pause_ms; /* Its Retry-After; 0: none. */
+    uint32_t pause_ms; /* The response's Retry-After; 0: none. */
 };
 
 static inline bool pace_backs_off(const struct pace *pace)
@@ -55,23 +65,26 @@ static inline bool pace_is_free(const struct pace *pace)
 {
     return pace->base == 0 && !pace_backs_off(pace);
 }
-/* Returns requests a second; 0: no limit. */
+/* Returns the current rate in requests a second; 0: no limit. */
 double pace_rate(const struct pace *pace, uint64_t now_ms);
-/* Returns when the next request may be sent: now_ms if it may now. */
+/* Returns when the next request may be sent, which is now_ms if it need not wait. */
 uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms);
 
 /* Notes a request, and returns its number. */
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
-/* Notes refusals that say nothing more about the rate. */
+/* Notes refusals that give no new information about the rate, so that they do not count as accepted
+ * requests. */
 void pace_overlook(struct pace *pace, uint32_t count);
-/* Notes a request that never went out, as when a Retry-After came while it was connecting. It would
- * count as one that the target took. */
+/* Notes a request that never went out, as when a Retry-After came while it was connecting.
+ * Otherwise it would count as a request that the target accepted. */
 void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
-/* Returns the rate that another cause of this refusal must allow to be plausible; 0: not known. */
+/* Returns the `rate` for window_refused(): a limit on concurrent requests is a plausible cause of
+ * this refusal only if it allows this many requests a second. Returns 0 if the rate is not
+ * known. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
-/* Makes it free. */
+/* Forgets all that was measured, so that requests are not paced. */
 void pace_forget(struct pace *pace);
 
 #endif
