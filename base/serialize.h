@@ -12,9 +12,9 @@
  *     DEFINE_ENCODER(pause_encode, struct pause, pause_serialize)
  *     DEFINE_DECODER(pause_decode, struct pause, pause_serialize)
  *
- * It may branch on the fields that it has named so far. It changes the record only while it reads,
- * so the record may be constant otherwise. Reading starts with a zeroed record, whose slices then
- * borrow from the input. The byte order is that of codec.h.
+ * A description may branch on the fields that it has named so far. It changes the record only when
+ * reading, so the record may be constant for writing and measuring. Reading starts with a zeroed
+ * record, whose slices then borrow from the input. The byte order is that of codec.h.
  *
  * The first fault ends the reading: later fields are zero, and the caller checks once, at the end.
  * Malformed input is ERR_CORRUPT; a value that only a newer program knows is ERR_VERSION. Thread:
@@ -35,12 +35,13 @@ struct serializer {
     struct encoder *out;
     size_t size;         /* The measured bytes. */
     struct arena *arena; /* Holds the arrays that are read. */
-    int error;           /* Why `in` has failed; 0: its input is malformed. */
+    /* The reason why reading has failed; 0 after a failure: the input is malformed. */
+    int error;
 };
 
 /* Returns 0, or the first fault. */
 int serializer_result(const struct serializer *s);
-/* Returns the same, or ERR_CORRUPT if input is left over. */
+/* Returns the first fault like serializer_result(), or ERR_CORRUPT if input is left over. */
 int serializer_end(const struct serializer *s);
 
 /* ---- Checks, which apply only to reading ---- */
@@ -69,8 +70,8 @@ static inline bool serialize_has_more(const struct serializer *s, bool present)
 
 /* ---- Numbers ---- */
 
-/* Takes the low `size` bytes of a number, and returns the number that was read or written. It is
- * inline because it is on the path of every delivery. */
+/* Reads or writes the low `size` bytes of a number, and returns the number. It is inline because it
+ * is on the path of every delivery. */
 static inline uint64_t serialize_number(struct serializer *s, uint64_t value, size_t size)
 {
     struct decoder *in = s->in;
@@ -126,10 +127,10 @@ static inline void serialize_u64(struct serializer *s, uint64_t *value)
         *value = number;
 }
 
-/* Takes one byte, 0 or 1. */
+/* Serializes a bool as one byte, 0 or 1. */
 void serialize_bool(struct serializer *s, bool *value);
 
-/* Takes one byte. A value above `last` is that of a newer program. */
+/* Serializes an enum as one byte. A value above `last` comes from a newer program. */
 static inline void serialize_enum(struct serializer *s, unsigned *value, unsigned last)
 {
     uint8_t byte = (uint8_t)*value;
@@ -139,8 +140,8 @@ static inline void serialize_enum(struct serializer *s, unsigned *value, unsigne
         *value = byte <= last ? byte : 0;
 }
 
-/* Takes one byte for up to eight `bool *`, of which the first is the lowest bit. Further bits are
- * those of a newer program. */
+/* Serializes up to eight `bool *` as one byte, with the first as the lowest bit. A further bit that
+ * is set comes from a newer program. */
 #define SERIALIZE_FLAGS(s, ...)                                                                    \
     serialize_flags(s, (bool *const[]){__VA_ARGS__}, sizeof(bool *[]){__VA_ARGS__} / sizeof(bool *))
 static inline void serialize_flags(struct serializer *s, bool *const *flags, unsigned count)
@@ -156,18 +157,18 @@ static inline void serialize_flags(struct serializer *s, bool *const *flags, uns
 
 /* ---- Bytes ---- */
 
-/* Takes `length` bytes, which must be the slice's length when writing. */
+/* Serializes `length` bytes. When writing, that must be the slice's length. */
 void serialize_bytes(struct serializer *s, struct slice *bytes, size_t length);
-/* Takes a length u32 and that many bytes. */
+/* Serializes a u32 length and that many bytes. */
 void serialize_string(struct serializer *s, struct slice *bytes);
-/* Takes all bytes up to the end of the record. */
+/* Serializes all bytes up to the end of the record. */
 void serialize_rest(struct serializer *s, struct slice *bytes);
-/* Takes the bytes of an array of fixed size; reading copies them. */
+/* Serializes an array of fixed size. Reading copies the bytes. */
 void serialize_fixed(struct serializer *s, void *array, size_t size);
 
 /* ---- Arrays ---- */
 
-/* Takes one byte with the number of items in an array. More than `capacity` is malformed, and is
+/* Serializes the number of items in an array as one byte. More than `capacity` is malformed, and is
  * read as 0. */
 void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
 /* Returns the `count` items that the caller is to describe next: `items` when writing, and zeroed
@@ -175,7 +176,7 @@ void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
  * `encoded_min` bytes each, or after any other fault. */
 void *serialize_items(struct serializer *s, const void *items, uint32_t count, size_t item_size,
                       size_t encoded_min);
-/* Takes `count` numbers, without the count. An array that was read is never NULL. */
+/* Serializes `count` numbers, but not the count itself. An array that was read is never NULL. */
 void serialize_u64_array(struct serializer *s, const uint64_t **numbers, uint32_t count);
 
 /* ---- Functions that are made from a description ---- */
@@ -201,14 +202,14 @@ static inline void *serialize_const(const void *record)
         SERIALIZE_READ(content, NULL, type, describe, ret_record);                                 \
     }
 
-/* Defines the same for a record with arrays, which are put into the arena. */
+/* Defines a decoder like DEFINE_DECODER for a record with arrays, which are put into the arena. */
 #define DEFINE_ARENA_DECODER(name, type, describe)                                                 \
     int name(struct slice content, struct arena *arena, typeof(type) *ret_record)                  \
     {                                                                                              \
         SERIALIZE_READ(content, arena, type, describe, ret_record);                                \
     }
 
-/* This is the body of both; it returns from the function. */
+/* The body of DEFINE_DECODER and DEFINE_ARENA_DECODER. It returns from the function. */
 #define SERIALIZE_READ(content, memory, type, describe, ret_record)                                \
     struct decoder in = decoder_of(content);                                                       \
     struct serializer s = {.in = &in, .arena = (memory)};                                          \

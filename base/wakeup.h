@@ -1,8 +1,8 @@
 /* wakeup.h - wakes a libuv loop from another thread, like uv_async_t.
  *
- * Before libuv 1.45, a loop that uv_async_send() has woken spins until that call returns. If it has
- * taken the sender's processor, that costs some 40 microseconds each time. So the threads that wake
- * the loop for each log entry use an eventfd that the loop polls.
+ * Before libuv 1.45, a loop that uv_async_send() has woken spins until that call returns. If the
+ * loop has displaced the sender from its processor, that costs some 40 microseconds each time. So
+ * the threads that wake the loop for each log entry use an eventfd that the loop polls.
  * Thread: the loop; any for wakeup_send(). */
 #ifndef POSTOFFICE_BASE_WAKEUP_H
 #define POSTOFFICE_BASE_WAKEUP_H
@@ -12,7 +12,7 @@
 #include <uv.h>
 
 struct wakeup {
-    uv_poll_t poll; /* Its `data` is the context. */
+    uv_poll_t poll; /* The poll handle, whose `data` is the context of woken(). */
     int fd;
     atomic_bool pending;
     void (*woken)(void *context);
@@ -21,10 +21,11 @@ struct wakeup {
 /* Returns 0, or an error of libuv. */
 int wakeup_open(uv_loop_t *loop, struct wakeup *wakeup, void (*woken)(void *context),
                 void *context);
-/* Other threads must have made their last call. The loop's own calls do nothing from now on. */
+/* Closes the wakeup. Other threads must have made their last call of wakeup_send(); calls from the
+ * loop itself do nothing from now on. */
 void wakeup_close(struct wakeup *wakeup, uv_close_cb closed);
 
-/* Has the loop call woken(), once for all calls until then. */
+/* Makes the loop call woken(). Several calls before the loop wakes up result in one callback. */
 void wakeup_send(struct wakeup *wakeup);
 
 #endif
