@@ -5,7 +5,7 @@
  *     another node ---------> forwarded.c -----+                                 |
  *                                                           backend <-- ticket --+
  *
- * Each of them calls request.h, which calls none of them.
+ * All these modules call request.h, which calls none of them.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_SERVER_INTERNAL_H
 #define POSTOFFICE_HTTP_SERVER_INTERNAL_H
@@ -22,9 +22,10 @@
 #include "http/server/traffic.h"
 
 enum {
-    /* So many requests are read beyond the limit, as those of BOUND_SPARE_CONNECTIONS. */
+    /* Requests that are still read beyond the limit, like the connections of
+     * BOUND_SPARE_CONNECTIONS. */
     SPARE_REQUESTS = 1024,
-    /* So many forwarded requests may be in progress. */
+    /* The most forwarded requests in progress. */
     FORWARDED_MAX = 4096,
 };
 
@@ -36,27 +37,27 @@ LIST_HEAD(request_list, request);
 
 struct http_server {
     uv_loop_t *loop;
-    struct http_options options; /* `listen` is not kept. */
+    struct http_options options; /* The options, except for `listen`. */
     struct body_limits limits;
     struct backend backend;
     enum server_state state;
 
     struct ssl_ctx_st *tls; /* NULL: none. */
-    atomic_bool ending;     /* Handshakes read it, on their threads. */
+    atomic_bool ending;     /* The server is ending. TLS handshakes read this on their threads. */
     struct listeners listeners;
-    uint16_t *ports;              /* There is one for each address of the options. */
-    struct http_threads *threads; /* NULL once they have ended. */
-    uint64_t refused_count;       /* So many clients were refused because the node was full. */
-    uint64_t refused_logged;      /* So many of them were logged. */
+    uint16_t *ports;              /* One port for each address in the options. */
+    struct http_threads *threads; /* The HTTP threads; NULL once they have ended. */
+    uint64_t refused_count;       /* Clients that were refused because the node was full. */
+    uint64_t refused_logged;      /* The part of `refused_count` that was logged. */
     uint64_t refused_logged_ms;
-    uint32_t jobs;          /* So many jobs run on libuv's threads. */
-    size_t inflating_bytes; /* The bodies of links that those read have so many. */
+    uint32_t jobs;          /* The jobs that run on libuv's threads. */
+    size_t inflating_bytes; /* The size of the links' bodies that jobs are decompressing. */
 
-    struct request_list requests; /* These requests of clients are in progress. */
-    struct request_list answered; /* They are freed at the end of the turn. */
-    uint32_t request_count;       /* It counts both lists. */
+    struct request_list requests; /* The clients' requests in progress. */
+    struct request_list answered; /* Answered requests, to be freed at the end of the turn. */
+    uint32_t request_count;       /* The length of `requests` plus that of `answered`. */
     uint32_t requests_max;
-    struct request_list forwarded; /* Other nodes have forwarded these. */
+    struct request_list forwarded; /* The requests that other nodes have forwarded. */
     uint32_t forwarded_count;
     struct ticket_table tickets;
     struct park park;
@@ -65,9 +66,10 @@ struct http_server {
     struct traffic traffic;
     struct log_throttle ignored_fields;
     struct encoder scratch;
-    struct gzip *gzip;           /* It compresses small answers, and is NULL until the first one. */
-    size_t compressing_bytes;    /* Large answers are being compressed. */
-    uint64_t backup_completed_s; /* Wall clock; 0: none since the start. */
+    struct gzip *gzip;        /* The compressor for small answers; NULL until the first one. */
+    size_t compressing_bytes; /* The size of the large answers that are being compressed. */
+    /* When the last backup completed, by the wall clock; 0: none since the start. */
+    uint64_t backup_completed_s;
     uint64_t id_seed;
     uint64_t id_count;
 
@@ -88,27 +90,29 @@ void dispatch_again(struct request *request);
 void dispatch_readmit(struct request *request);
 
 /* request.c, for the sources of requests */
-/* Sets the members that follow from the method, the target and the fields. The caller has set the
- * fields. */
+/* Sets the members of the request that follow from its method, target and header fields. The caller
+ * has set the fields. */
 void request_begin(struct request *request, struct slice method, struct slice target);
-/* Voids its ticket, if it has one. */
+/* Invalidates the request's ticket, if it has one. */
 void request_end_wait(struct request *request);
-/* Ends the request's wait, and calls finish() if the result is a success. Otherwise it returns
+/* Ends the request's wait, and calls its finish() if the result is a success. Otherwise returns
  * false, and the result has the code to answer with. */
 bool request_finish_with(struct request *request, struct backend_result *result);
 /* Answers a waiting request whose result will not come. */
 void request_give_up(struct request *request);
-/* Answers a request that waits to be carried out with 503 if its client has left, because that
- * client will send it again. Returns whether it did. */
+/* Answers a request with 503 if its client has left before it was carried out, because that client
+ * will send it again. Returns whether it did. */
 bool request_drop_if_left(struct request *request);
 void request_close(struct request *request);
 
 /* answer.c */
-/* Logs and counts the request. `is_gone`: its client has left, and does not get this status. */
+/* Logs and counts the request. `is_gone` says that its client has left, and does not get this
+ * status. */
 void request_answered(struct request *request, int status, bool is_gone);
 
-/* Returns whether this is a batch's answer, and a line contains this JSON. Its status is 200 even if
- * lines fail. A client's text cannot match, because its quotes are escaped. */
+/* Returns whether the body is the answer to a batch, and one of its lines contains this JSON. Such
+ * an answer has the status 200 even if lines fail. A client's text cannot match, because its quotes
+ * are escaped. */
 bool answer_has_in_line(const char *type, struct slice body, const char *json);
 
 #endif
