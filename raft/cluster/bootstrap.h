@@ -5,9 +5,9 @@
  *
  * An empty node with a list of initial members writes a random nonce to its vote file. It sends the
  * nonce only once it reaches all the others, so a node that has all nonces knows that the others
- * have them, too. It then creates its log, with an id computed from them. So all get the same id,
- * and none starts before all have said that they are empty. A wrong address shows before anything
- * is stored, and can still be corrected.
+ * have them too. It then creates its log, with an id computed from the nonces. So all nodes get the
+ * same id, and none starts before all have said that they are empty. A wrong address is noticed
+ * before anything is stored, and can still be corrected.
  *
  * A node that has its log sends the log id with its nonce. A slower node follows only if the
  * nonces, including its own, give that id. A node that has lost its volume has a new nonce, so it
@@ -33,15 +33,16 @@ struct bootstrap {
         uint32_t node_id;
         uint64_t nonce; /* 0: not received yet. */
         uint64_t log_id;
-        bool reached;       /* At its address in the list. */
-        bool has_log;       /* It has a log, as its handshake says. */
-    } members[BOUND_PEERS]; /* By node id. */
+        bool reached;       /* The member was reached at its address in the list. */
+        bool has_log;       /* The member's handshake says that it has a log. */
+    } members[BOUND_PEERS]; /* The initial members, sorted by node id. */
 };
 
-/* Initialises a node that waits. `members` are those of cluster_options, in any order. */
+/* Initialises the state of a node that waits for the others. `members` are those of
+ * cluster_options, in any order. */
 void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id, uint64_t nonce,
                     const struct cluster_address *members, size_t count);
-/* Initialises a node that has a log. */
+/* Initialises the state of a node that already has a log. */
 void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id, uint64_t nonce,
                          uint64_t log_id);
 

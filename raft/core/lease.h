@@ -1,4 +1,4 @@
-/* lease.h - until when a majority follows this leader. No I/O, no clock.
+/* lease.h - computes until when a majority follows this leader. No I/O, no clock.
  *
  *     request sent at T --> member --> answer, with T in it
  *
@@ -20,13 +20,13 @@
 struct lease {
     struct lease_answer {
         uint64_t id;
-        uint64_t sent_ms; /* Of the newest request that it answered. */
+        uint64_t sent_ms; /* When the newest request that the member answered was sent. */
         uint64_t until_ms;
     } answers[BOUND_PEERS];
     unsigned count;
 };
 
-/* Records that the member has answered a request of this term, and votes for nobody else for
+/* Records that the member has answered a request of this term, and so will vote for nobody else for
  * promise_ms. */
 void lease_answered(struct lease *lease, uint64_t id, uint64_t sent_ms, uint64_t promise_ms);
 

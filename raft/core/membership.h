@@ -16,10 +16,10 @@
  * members stays the same, libraft tracks their progress by position, and would credit the new
  * member with its predecessor's log.
  *
- * A member is removed only if a majority that has the log is up without it, and has been heard since
- * the request: one that has just died would leave the others without a majority until it returns.
- * This is the only place where a member's copy is given up: one at a time, through the log, by a
- * confirmed leader.
+ * A member is removed only if the others include a majority that has the log, is up, and has been
+ * heard from since the request. Otherwise a member that has just died could leave the cluster
+ * without a majority until it returns. This is the only place where a member's copy of the data is
+ * given up: one at a time, through the log, by a confirmed leader.
  *
  * All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_RAFT_MEMBERSHIP_H
@@ -29,14 +29,15 @@
 
 /* What the leader knows. */
 struct membership {
-    const struct replica_member *members; /* Of the newest configuration. */
+    const struct replica_member *members; /* The members of the newest configuration. */
     unsigned count;
     uint64_t self;
     uint64_t now_ms;
-    uint64_t since_ms; /* When it became leader. */
+    uint64_t since_ms; /* When this node became leader. */
     uint64_t asked_ms; /* When the change was asked for. */
     uint32_t election_timeout_ms;
-    /* Of the log. A member below it needs a snapshot before it can commit anything. */
+    /* The index of the log's base. A member below it needs a snapshot before it can commit
+     * anything. */
     uint64_t base_index;
 };
 
@@ -51,7 +52,7 @@ enum membership_kind {
 struct membership_change {
     enum membership_kind kind;
     uint64_t id;
-    const char *address; /* Of ADD and MOVE; borrowed from the newcomer. */
+    const char *address; /* The address for ADD and MOVE, borrowed from the newcomer. */
 };
 
 /* Decides on a node that asks to be a member at its address. Errors: as replica_admit(). */

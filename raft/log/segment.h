@@ -22,11 +22,11 @@
  *    52 sign u32       "POSR"
  *
  * The seed and the chain keep a stale record of a recycled segment from following a new one; each
- * header can also be checked alone. A batch is written only after the previous one is synced. So if
- * a bad record is followed by a header of a later batch, or by any record in a later segment, it
- * was durable once: it is damaged, and the node must not vote. Without such proof it belongs to a
- * torn write that was never acknowledged, and is truncated. A MARK, written after a pause, is that
- * proof for the last batch.
+ * header can also be checked alone. A batch is written only after the previous one is synced. So a
+ * bad record was once durable if a header of a later batch follows it, or any record in a later
+ * segment. It is then damaged, and the node must not vote. Without such proof it belongs to a torn
+ * write that was never acknowledged, and is truncated. A MARK, written after a pause, is that proof
+ * for the last batch.
  *
  * A record whose index is at or below the last one replaces all entries from that index on, so
  * truncation needs no operation of its own. Thread: any. */
@@ -42,7 +42,7 @@ enum {
     SEGMENT_VERSION = 1,
     RECORD_HEADER = 56,
     RECORD_ALIGNMENT = 8,
-    /* Left free after every entry, so that a MARK always fits. */
+    /* The space left free after every entry, so that a MARK always fits. */
     SEGMENT_MARK_ROOM = RECORD_HEADER,
     SEGMENT_BYTES_MIN = 4 * SEGMENT_BLOCK,
     /* The longest payload that is repaired. Configurations are shorter, and the search is quick. */
@@ -58,16 +58,17 @@ enum record_type {
 };
 
 struct segment_header {
-    uint64_t number; /* From 1, without gaps. */
+    uint64_t number; /* The segment's number. Numbers start at 1 and have no gaps. */
     uint64_t seed;
-    uint64_t log_id; /* Of the node's log; segments of another are foreign. */
-    uint64_t bytes;  /* Size of the file. */
-    uint64_t chain;  /* The block's own checksum: where the chain starts. */
+    /* The id of the node's log. A segment with another id belongs to another log. */
+    uint64_t log_id;
+    uint64_t bytes; /* Size of the file. */
+    uint64_t chain; /* The header block's own checksum, with which the chain starts. */
 };
 
 /* Writes the block and sets header->chain. */
 void segment_header_encode(struct segment_header *header, uint8_t block[SEGMENT_BLOCK]);
-/* Errors: ERR_CORRUPT, ERR_VERSION. Their text does not name the file. */
+/* Decodes a header block. Errors: ERR_CORRUPT, ERR_VERSION. Their text does not name the file. */
 int segment_header_decode(const uint8_t block[SEGMENT_BLOCK], struct segment_header *ret,
                           struct error *error);
 
@@ -84,14 +85,14 @@ struct record {
 /* Returns the size of a record with such a payload. */
 size_t record_size(size_t payload_length);
 
-/* Where the next record goes: the state of both the walk and the writer. */
+/* The position of the next record, for both the reader and the writer. */
 struct segment_cursor {
     uint64_t seed;
     uint64_t chain;
     uint64_t offset;
     uint64_t bytes;
-    uint64_t written; /* For the walk: only zeros follow. */
-    uint32_t batch;   /* Of the last record. */
+    uint64_t written; /* The offset from which the file has only zeros. Only the reader uses it. */
+    uint32_t batch;   /* The batch number of the last record. */
     bool batch_ended;
 };
 
@@ -117,8 +118,8 @@ enum segment_verdict {
     SEGMENT_DAMAGED, /* A record that was durable is bad. */
 };
 
-/* `bytes` is the whole segment. The payload is borrowed from it. After anything but SEGMENT_RECORD
- * the cursor stays where it is. */
+/* Reads the next record. `bytes` is the whole segment, from which the payload is borrowed. The
+ * cursor moves only if the result is SEGMENT_RECORD. */
 enum segment_verdict segment_next(struct segment_cursor *cursor, struct slice bytes,
                                   struct record *ret, struct slice *ret_payload);
 
@@ -132,7 +133,8 @@ bool segment_skip(struct segment_cursor *cursor, struct slice bytes, struct reco
 
 /* Encodes a BASE's payload: the configuration's index and its bytes, if any. */
 void base_encode(const struct log_base *base, struct encoder *encoder);
-/* The configuration is a new buffer. Errors: ERR_CORRUPT, ERR_NO_MEMORY. */
+/* Decodes a BASE's payload. The configuration is a new buffer. Errors: ERR_CORRUPT,
+ * ERR_NO_MEMORY. */
 int base_decode(const struct record *record, struct slice payload, struct log_base *ret);
 
 #endif
