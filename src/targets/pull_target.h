@@ -12,7 +12,7 @@
 
 struct pull_target;
 
-/* As `wake` and `answer` of struct pull_events. */
+/* These work like `wake` and `answer` of struct pull_events. */
 typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
 typedef void (*pull_done)(void *context, struct pull_answer *answer);
 
@@ -26,7 +26,7 @@ void pull_target_close(struct pull_target *target);
 
 struct demand pull_target_demand(struct pull_target *target, uint32_t publisher_id,
                                  const struct publisher_options *options, struct slice topic);
-/* Borrows the port until the request has ended. */
+/* Queues a request. It borrows the port until the request has ended. */
 void pull_target_send(struct pull_target *target, const struct target_port *port,
                       const struct delivery_send *send, const char *public_id);
 void pull_target_recall(struct pull_target *target, uint32_t publisher_id);
@@ -40,10 +40,10 @@ int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, u
 /* Fetches the requests of an answer, and writes them as the elements of a list. */
 void pull_target_write(struct pull_target *target, struct pull_answer *answer,
                        struct json_writer *json);
-/* As pull_queue_stop(). */
+/* Ends all polls, like pull_queue_stop(). */
 void pull_target_stop(struct pull_target *target);
 
-/* As pull_queue_absent_ms(), in wall-clock time. */
+/* Returns the result of pull_queue_absent_ms() as a wall-clock time. */
 uint64_t pull_target_absent_ms(struct pull_target *target, uint32_t publisher_id);
 const struct pull_queue *pull_target_queue(const struct pull_target *target);
 
