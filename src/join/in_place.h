@@ -13,10 +13,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Identifies a member's state. Zeroed: there is none, or it cannot be read. */
+/* The identity of a member's state. It is zeroed if there is no state, or it cannot be read. */
 struct state_id {
     uint64_t raft_id;
-    uint64_t last_index; /* Of its log. */
+    uint64_t last_index; /* The last index of the state's log. */
 };
 
 /* What a node knows when a snapshot begins to arrive. */
@@ -24,11 +24,12 @@ struct in_place {
     uint64_t snapshot_bytes;
     uint64_t snapshot_index;
     uint64_t free_bytes;
-    bool has_left;         /* The node has asked as an empty one, so `old` is what it set aside. */
-    unsigned other_voters; /* In its own log. */
+    /* The node has asked to join as an empty node, so `old` is the state that it has set aside. */
+    bool has_left;
+    unsigned other_voters; /* The other voters, according to the node's own log. */
     struct state_id old;
-    uint64_t old_bytes;   /* What deleting that state would free. */
-    bool is_same_cluster; /* The snapshot continues the log of that state. */
+    uint64_t old_bytes;   /* The space that deleting the old state would free. */
+    bool is_same_cluster; /* The snapshot continues the log of the old state. */
     struct state_id mark; /* The state that is marked as outdated. */
 };
 
@@ -45,7 +46,8 @@ enum in_place_step in_place_decide(const struct in_place *now);
 uint64_t in_place_needed_bytes(uint64_t snapshot_bytes);
 /* Returns whether the snapshot holds all entries of the old state. */
 bool in_place_covers(const struct in_place *now);
-/* Returns whether the mark is for this state. It expires as soon as the log grows again. */
+/* Returns whether the outdated mark is for this state. A mark expires as soon as the log grows
+ * again. */
 bool in_place_is_marked(struct state_id state, struct state_id mark);
 
 #endif

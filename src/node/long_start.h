@@ -1,15 +1,16 @@
 /* long_start.h - stands in for the node while its start reads the whole store.
  *
- * A check or a repair can take hours, and begins again if a probe kills it. So a thread serves the
- * API's addresses meanwhile: /livez passes, and every other request gets 503. SIGTERM and SIGINT
- * end the process at once, which is as safe as SIGKILL.
- * Thread: the one that starts the node. No thread may take signals yet. */
+ * A check or a repair can take hours, and would have to begin again if a failed health probe killed
+ * the process. So a thread serves the API's addresses meanwhile: /livez passes, and every other
+ * request gets 503. SIGTERM and SIGINT end the process at once, which is as safe as SIGKILL.
+ * Thread: the one that starts the node. No thread may be handling signals yet. */
 #ifndef POSTOFFICE_NODE_LONG_START_H
 #define POSTOFFICE_NODE_LONG_START_H
 
 #include "http/server/server.h"
 
-/* The thread takes over unless the work ends within a second. A second call does nothing. */
+/* Starts the thread, which serves the API's addresses unless the work ends within a second. A
+ * second call does nothing. */
 void long_start_begin(struct http_options options);
 /* Frees the addresses. Does nothing if no long start has begun. */
 void long_start_end(void);

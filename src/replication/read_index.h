@@ -2,8 +2,8 @@
  * time (ReadIndex, section 6.4 of the Raft thesis).
  *
  * The follower asks the leader for its applied index. Once it has applied as much, it is current as
- * of the time of the question. One question serves all requests that came before it, so strangers
- * cannot load the leader with them.
+ * of the time of the question. One question serves all requests that came before it, so
+ * unauthenticated clients cannot overload the leader with questions.
  *
  * No I/O. Thread: the loop. */
 #ifndef POSTOFFICE_REPLICATION_READ_INDEX_H
@@ -18,12 +18,13 @@ struct read_index {
     bool is_asking;
     uint64_t asked_us;    /* Time of the last question. */
     uint64_t answered_us; /* Time of the last question that got an answer. */
-    uint64_t index;       /* That answer. */
-    uint64_t current_us;  /* Time of the last question whose answer is applied. */
+    uint64_t index;       /* The index in the last answer. */
+    uint64_t current_us;  /* Time of the last question whose answered index has been applied. */
 };
 
 bool read_index_is_current(struct read_index *read, uint64_t since_us, uint64_t applied_index);
-/* Returns whether to ask now. If so, call one of the next two functions with the outcome. */
+/* Returns whether to ask the leader now. If so, report the outcome with read_index_answered() or
+ * read_index_failed(). */
 bool read_index_ask(struct read_index *read, uint64_t now_us);
 void read_index_answered(struct read_index *read, uint64_t index);
 void read_index_failed(struct read_index *read);

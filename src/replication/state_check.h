@@ -1,7 +1,7 @@
-/* state_check.h - whether a member's state is another one than that of the cluster.
+/* state_check.h - finds out whether a member's state differs from that of the cluster.
  *
- * Members apply the same entries, so that at the same entry the state's hash must be the same. Only
- * a majority of all voters can say which one is right.
+ * Members apply the same entries, so their state hashes must be equal at the same entry. Only a
+ * majority of all voters can say which hash is right.
  * No I/O. Thread: any. */
 #ifndef POSTOFFICE_STATE_STATE_CHECK_H
 #define POSTOFFICE_STATE_STATE_CHECK_H
@@ -9,14 +9,14 @@
 #include "storage/db/state_marks.h"
 
 enum state_verdict {
-    STATE_FITS,     /* Or there is nothing to compare. */
-    STATE_WRONG,    /* A majority has another one. */
-    STATE_DISPUTED, /* There are several, and none has a majority. */
+    STATE_FITS,     /* The hashes agree, or there is nothing to compare. */
+    STATE_WRONG,    /* A majority has another hash. */
+    STATE_DISPUTED, /* The hashes differ, and none has a majority. */
 };
 
-/* `own` against what `count` other voters say, who run the same version as this node. `voters`: how
- * many there are in all; `votes`: this node is one of them. *ret_index is the entry at which they
- * differ. */
+/* Compares `own` with the marks of `count` other voters that run the same version as this node.
+ * `voters` is the number of all voters, and `votes` says that this node is one of them. *ret_index
+ * is the entry at which the hashes differ. */
 enum state_verdict state_check(const struct state_marks *own, bool votes,
                                const struct state_marks *const *others, uint32_t count,
                                uint32_t voters, uint64_t *ret_index);

@@ -11,14 +11,15 @@
 CURL *client_new_handle(const struct client *client);
 /* Points a handle at this path of the node that is to be asked first. */
 void client_aim(const struct client *client, CURL *easy, const char *path);
-/* Returns the whole header line, or NULL. */
+/* Returns the whole Authorization header line, or NULL. */
 const char *client_authorization(const struct client *client);
 
 /* These are the two halves of client_call(); the caller performs the transfer in between. The
  * request's body must stay valid until client_end(). */
 CURL *client_begin(struct client *client, const struct client_request *request);
 struct answer client_end(struct client *client, CURLcode code);
-/* Call it after client_end(). Returns whether to begin the same request again, for the next node. */
+/* Returns whether to begin the same request again, for the next node. Call it after
+ * client_end(). */
 bool client_tries_next(struct client *client, const struct answer *answer);
 
 #endif
