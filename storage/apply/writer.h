@@ -4,11 +4,11 @@
  *                              |
  *                        commit with sync on another thread
  *
- * A commit writes a dozen pages however little has changed. So messages and their deliveries wait
- * for it until a reader needs them, until much has gathered, or for BOUND_COMMIT_MS; a few of them
- * wait for BOUND_COMMIT_QUIET_MS. All other changes are committed at the end of their *round*,
- * BOUND_ROUND_MS after a change. What has gathered is also judged then, and the statistics are
- * updated.
+ * A commit writes a dozen pages however little has changed. So messages and their deliveries are
+ * not committed until a reader needs them, much has accumulated, or BOUND_COMMIT_MS has passed. If
+ * there are only a few, they wait for BOUND_COMMIT_QUIET_MS. All other changes are committed at the
+ * end of their *round*, BOUND_ROUND_MS after a change. At that point the writer also checks how
+ * much has accumulated, and updates the statistics.
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for
@@ -29,14 +29,14 @@ struct writer_item {
     struct queue_item link;
     uint64_t index;
     struct slice entry;
-    void *context; /* The caller's. */
-    /* Set by the writer. The caller closes the arena. */
+    void *context; /* The caller's own pointer. */
+    /* The results, which the writer sets. The caller closes the arena. */
     struct arena arena;
     struct command_result *results;
     uint32_t count;
 };
 
-/* Waits for a commit that covers `index`. */
+/* A wait for a commit that covers `index`. */
 struct writer_waiter {
     struct queue_item link;
     uint64_t index;
@@ -44,38 +44,39 @@ struct writer_waiter {
         struct writer_waiter *waiter); /* Called on any thread, possibly inside writer_wait(). */
 };
 
-/* Starts the thread. Calls `wake` on it when writer_take_done() has new results, the durable
- * index has risen, or the writer has failed.
- * Borrows the store until writer_stop(); measures free space at `directory`. */
+/* Starts the thread, which calls `wake` when writer_take_done() has new results, the durable index
+ * has risen, or the writer has failed. It borrows the store until writer_stop(), and measures the
+ * free space at `directory`. */
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
 /* Returns whether the disk has the space for one more entry of this size. If not, the store is
- * committed and measured, and `wake` is called. The producer's thread. */
+ * committed and measured, and `wake` is called. Thread: the producer's. */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
-/* Returns whether the last entry was refused although all earlier ones were measured, so that only
- * more space helps. The producer's thread. */
+/* Returns whether writer_admits() refused the last entry although all earlier ones were measured,
+ * so that only more space helps. Thread: the producer's. */
 bool writer_lacks_space(const struct writer *writer);
-/* Tells whether space is short. Only a commit frees pages and segments of the log, so none then
- * waits longer than BOUND_COMMIT_MS. Any thread. */
+/* Tells the writer whether space is short. If it is, no commit waits longer than BOUND_COMMIT_MS,
+ * because only a commit frees pages and segments of the log. Any thread. */
 void writer_need_space(struct writer *writer, bool needs);
 
-/* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the round
- * together with later ones, so that an idle node does not wake a thread for each entry. One
- * producer. */
+/* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the
+ * round together with later ones, so that an idle node does not wake a thread for each entry.
+ * Thread: a single producer. */
 void writer_push(struct writer *writer, struct writer_item *item, bool awaited);
 /* Applies the queued entries now. Any thread. */
 void writer_hurry(struct writer *writer);
 
-/* Appends the applied entries (by `link`) to a list, in order. One consumer. */
+/* Appends the applied entries to a list, in order, through their `link`. Thread: a single
+ * consumer. */
 void writer_take_done(struct writer *writer, struct queue_items *to);
 
-/* Calls ready() after a commit that covers waiter->index, or when the writer stops or fails: the
- * reader then sees an older state. Any thread. */
+/* Calls ready() after a commit that covers waiter->index. It also does so when the writer stops or
+ * fails, and the reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
-/* Returns whether a new view has all that was applied BOUND_LOCAL_READ_AGE_MS before `asked_ms`. If
- * not, a commit follows. Any thread. */
+/* Returns whether a new view has everything that was applied at least BOUND_LOCAL_READ_AGE_MS
+ * before `asked_ms`. If not, a commit follows. Any thread. */
 bool writer_refresh(struct writer *writer, uint64_t asked_ms);
 
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
@@ -84,20 +85,22 @@ int writer_failure(struct writer *writer, struct error *error);
 struct writer_statistics {
     uint64_t commits;
     uint64_t commit_us;
-    uint64_t applied_index; /* The last entry that was returned. */
+    uint64_t applied_index; /* The last entry whose results were returned. */
     uint64_t durable_index;
     struct store_space space;
     struct store_packing packing;
     uint64_t disk_free_bytes;
     uint64_t disk_total_bytes;
-    uint64_t left_bytes;          /* What the store can take before a commit fails. */
-    uint64_t unmeasured_bytes;    /* Of the applied entries that these figures do not cover. */
+    /* The bytes that the store can still take before a commit fails. */
+    uint64_t left_bytes;
+    /* The size of the applied entries that these figures do not cover yet. */
+    uint64_t unmeasured_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */
-    struct state_hash state_hash; /* At the last round. */
-    struct state_marks marks;     /* At the last round. */
+    struct state_hash state_hash; /* The state hash at the end of the last round. */
+    struct state_marks marks;     /* The state marks at the end of the last round. */
 };
-/* Any thread. */
+/* Returns the writer's statistics. Any thread. */
 struct writer_statistics writer_statistics(struct writer *writer);
 /* Counts a backup or snapshot that begins (1) or ends (-1). Thread: any. */
 void writer_count_copy(struct writer *writer, int change);
@@ -106,9 +109,10 @@ void writer_count_copy(struct writer *writer, int change);
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
 uint64_t writer_durable_index(const struct writer *writer); /* Any thread. */
 
-/* Applies queued entries, commits and ends the thread. Results can still be taken. Not from the
- * writer's thread. */
+/* Applies the queued entries, commits, and ends the thread. Results can still be taken afterwards.
+ * Do not call it on the writer's thread. */
 void writer_stop(struct writer *writer); /* NULL is fine. */
-void writer_free(struct writer *writer); /* Stopped and empty, or NULL. */
+/* Frees a writer that is stopped and has no results left. NULL is fine. */
+void writer_free(struct writer *writer);
 
 #endif

@@ -6,8 +6,8 @@
  *
  *     view --> copy_send() --> write(bytes) ... copy_loader_take(bytes) --> store
  *
- * Neither end knows files or sockets: the caller passes the bytes. Each needs less than 200 MB of
- * memory for a state of any size.
+ * Neither end knows files or sockets: the caller passes the bytes. Each end needs less than 200 MB
+ * of memory for a state of any size.
  * Thread: one at a time for each sender and each loader; any for copy_loader_progress(). */
 #ifndef POSTOFFICE_STORAGE_COPY_H
 #define POSTOFFICE_STORAGE_COPY_H
@@ -20,11 +20,11 @@
 /* The header of a copy. */
 struct copy_head {
     struct slice version; /* The version of the program that made it. */
-    uint64_t applied;     /* Index of the last entry in it. */
+    uint64_t applied;     /* The index of the last entry in the copy. */
     struct state_hash hash;
-    uint32_t level; /* feature_level.h */
+    uint32_t level; /* The feature level (feature_level.h). */
     uint64_t created_ms;
-    uint64_t bytes;      /* The estimated size of the rest. */
+    uint64_t bytes;      /* The estimated size of the rest of the copy. */
     struct slice origin; /* The `origin` of copy_send(). */
 };
 
@@ -39,14 +39,16 @@ typedef int (*copy_write)(void *context, struct slice bytes, struct error *error
 int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
               void *context, struct error *error);
 
-/* The same for a backup. It also reads every message, which a receiver cannot do in a stream. */
+/* Sends a backup, like copy_send(). It also decodes every message as a check, which a receiver
+ * cannot do in a stream. */
 int copy_send_backup(struct view *view, uint64_t created_ms, struct backup_options options,
                      copy_write write, void *context, struct error *error);
 
-/* The end of a copy that was made of a damaged store. */
+/* The report at the end of a copy that was made of a damaged store. */
 struct copy_salvage {
-    uint64_t unreadable;    /* Records; 0 if all damaged ones were deleted before. */
-    struct state_hash hash; /* Of the records sent; it replaces the header's. */
+    /* Records that could not be read; 0 if all damaged ones had been deleted. */
+    uint64_t unreadable;
+    struct state_hash hash; /* The hash of the records sent, which replaces the header's. */
 };
 
 struct copy_loader;
@@ -67,13 +69,15 @@ bool copy_loader_ended(const struct copy_loader *loader);
 /* Returns the header, or NULL if it has not arrived. It lives as long as the loader. */
 const struct copy_head *copy_loader_head(const struct copy_loader *loader);
 
-/* Returns NULL unless the stream has ended, and was made of a damaged store. */
+/* Returns the salvage report if the stream has ended and was made of a damaged store; otherwise
+ * NULL. */
 const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader);
-/* Says whether the records of an ended stream can be decoded, and its sender could read them all.
- * A store can be made of it in spite of an ERR_CORRUPT. */
+/* Checks that the records of an ended stream can be decoded, and that its sender could read them
+ * all. Even after ERR_CORRUPT, a store can be made from the stream. */
 int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
-/* Returns the keys that the records so far need. It lives as long as the loader. */
+/* Returns the ids of the encryption keys that the records so far need. The result lives as long as
+ * the loader. */
 struct seal_ids;
 const struct seal_ids *copy_loader_keys(const struct copy_loader *loader);
 
@@ -81,11 +85,11 @@ const struct seal_ids *copy_loader_keys(const struct copy_loader *loader);
  * Errors: ERR_CORRUPT if the stream was cut off. */
 int copy_loader_finish(struct copy_loader *loader, struct error *error);
 
-/* Leaves an unfinished store's files to the caller. NULL is fine. */
+/* Frees the loader, and leaves an unfinished store's files to the caller. NULL is fine. */
 void copy_loader_free(struct copy_loader *loader);
 
 struct copy_progress {
-    uint64_t bytes; /* Taken so far. */
+    uint64_t bytes; /* The bytes taken so far. */
     uint64_t about; /* The estimated total; 0: not known yet. */
     uint64_t records;
 };

@@ -1,10 +1,10 @@
 /* damage.h - what a store knows of its own damage.
  *
- * record.c notes every record whose checksum fails and every broken page, whoever reads it. The node
- * asks for that note (store_damage()), so no reader has to report anything.
+ * record.c notes every record whose checksum fails and every broken page, whichever thread reads
+ * it. The node asks for that note (store_damage()), so no reader has to report anything.
  *
  * A record that is missing or malformed although all checksums hold is not noted. The other members
- * have the same state then, and a copy of theirs would not help.
+ * have the same state then, so a copy of their state would not help.
  * Thread: any. */
 #ifndef POSTOFFICE_STORAGE_DAMAGE_H
 #define POSTOFFICE_STORAGE_DAMAGE_H
@@ -15,34 +15,36 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* Zeroed: nothing was found. */
+/* A zeroed struct means that no damage was found. */
 struct damage {
     atomic_bool claimed; /* A thread has begun to write `first`. */
-    atomic_bool found;   /* It has finished. */
+    atomic_bool found;   /* `first` is completely written. */
     struct error first;
-    atomic_bool urgent;    /* Some of it is repairable, and costs more than a message. */
+    /* A repair is urgent: some of the damage is repairable, and affects more than messages. */
+    atomic_bool urgent;
     atomic_bool in_pages;  /* LMDB's own bytes are damaged, and may hide sound records. */
     atomic_bool last_copy; /* No other member has this state. */
 };
 
-/* A damaged message costs only itself, and the others of its run. */
+/* Returns whether the database holds messages. Damage there affects only the message and the others
+ * in its run. */
 static inline bool damage_is_in_message(enum database database)
 {
     return database == DATABASE_MESSAGE || database == DATABASE_CHUNK;
 }
 
-/* Returns whether a store can do without any record of this database (repair.h). */
+/* Returns whether a store can be repaired after losing any record of this database (repair.h). */
 static inline bool damage_is_repairable(enum database database)
 {
     return database != DATABASE_META && database != DATABASE_GLOBAL;
 }
 
-/* Keeps the first note. */
+/* Notes damage. Only the first error is kept. */
 void damage_note(struct damage *damage, const struct error *error);
-/* Returns false if nothing was noted. `ret_first` may be NULL. */
+/* Returns whether damage was noted, and the first error in *ret_first, which may be NULL. */
 bool damage_found(const struct damage *damage, struct error *ret_first);
-/* Returns whether what cannot be read here is lost for good. Readers then go on without it.
- * Otherwise they fail, and leave the work to another member or to the repair. */
+/* Returns whether an unreadable record is lost for good. Readers then go on without it. Otherwise
+ * they fail, and leave the work to another member or to the repair. */
 bool damage_is_final(const struct damage *damage);
 
 #endif

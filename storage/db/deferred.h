@@ -11,7 +11,7 @@
 
 /* A zeroed list is empty. */
 struct deferred {
-    /* Owned: each struct deferred_write, followed by its key and value. */
+    /* The list's own memory: each struct deferred_write, followed by its key and value. */
     uint8_t *bytes;
     size_t length;
     size_t capacity;
@@ -26,14 +26,14 @@ enum deferred_kind {
 
 struct deferred_write {
     enum deferred_kind kind;
-    enum database database; /* Only for a record, like the flags. */
-    unsigned flags;         /* For mdb_put(). */
+    enum database database; /* The database. It and `flags` are used only for DEFERRED_RECORD. */
+    unsigned flags;         /* The flags for mdb_put(). */
     struct slice key;
-    struct slice value; /* Borrowed from the list. */
+    struct slice value; /* The value, borrowed from the list. */
 };
 
-/* Adds a write with a copy of its key. Only the value's length is used: returns room for the value,
- * which the caller fills before it adds another write. */
+/* Adds a write with a copy of its key. It does not copy the value, but returns space of the value's
+ * length. The caller fills that before it adds another write. */
 uint8_t *deferred_add(struct deferred *deferred, const struct deferred_write *write);
 /* Reads the write at *at and advances *at. Returns false at the end. */
 bool deferred_next(const struct deferred *deferred, size_t *at, struct deferred_write *ret_write);

@@ -1,8 +1,8 @@
 /* read_ahead.h - asks the kernel for the pages that a scan will need.
  *
  * The kernel's own read-ahead is off: it follows the file, in which the pages of all databases are
- * mixed, and it makes each lookup read up to megabytes. This one follows the B-tree. When a thread
- * reads neighbouring records of a database from the disk, the next leaves and values in that
+ * mixed, and it makes each lookup read up to megabytes. This module follows the B-tree. When a
+ * thread reads neighbouring records of a database from the disk, the next leaves and values in that
  * direction are requested. A scan that skips many messages follows the file instead. All this is
  * only advice, and changes no result.
  *
@@ -15,13 +15,14 @@
 
 #include "storage/db/environment.h"
 
-/* Call it for each record, before its value is read. */
+/* Reads ahead if a scan is under way. Call it for each record, before its value is read. */
 void read_ahead(const struct transaction *transaction, enum database database, struct slice key,
                 struct slice value);
 
 /* Returns whether this thread has lately read from the disk. */
 bool read_ahead_is_cold(void);
-/* Returns how often this thread has waited for a page that was not requested. It lags by a few. */
+/* Returns how often this thread has waited for a page that was not requested in advance. The count
+ * lags by a few. */
 uint64_t read_ahead_waits(void);
 /* Requests the leaf of a key, so that several lookups wait for the disk together. */
 void read_ahead_key(const struct transaction *transaction, enum database database,

@@ -1,4 +1,4 @@
-/* command_share.h - what bounds the work of one log entry, during which no other one is applied.
+/* command_share.h - bounds the work of one log entry, because no other entry is applied meanwhile.
  *
  *     commands                              bound
  *     messages, grants, outcomes, and all   the entry's bytes: BOUND_ENTRY_BYTES_TARGET, and one more

@@ -9,9 +9,10 @@
  * The row exists from feature level 3 on, and only after a restore.
  *
  * Copies of one disk, or of one running machine, share their id space and give the same ids to
- * different messages. So from FEATURE_LEVEL_HASHED_IDS on, a public id is *hashed*: the message's id,
- * time and bytes are mixed into its id space. Both are odd, so that centres of all versions pass the
- * public id on as it is (provenance.h). The hash is not stored.
+ * different messages. So from FEATURE_LEVEL_HASHED_IDS on, a public id is *hashed*: the message's
+ * id, time and bytes are mixed into its id space. The id space and the result are both odd numbers,
+ * so that centres of all versions pass the public id on as it is (provenance.h). The hash is not
+ * stored.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
 #define POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
@@ -27,10 +28,11 @@ struct id_range {
 struct id_spaces {
     uint32_t count; /* 0: not known yet. */
     struct id_range ranges[BOUND_ID_SPACES];
-    uint64_t hashed_from; /* The first id that is hashed; 0: none is. It is in the global row. */
+    /* The first id that is hashed; 0: none is. It is stored in the global row. */
+    uint64_t hashed_from;
 };
 
-/* Returns one id space for all messages; none if `space` is 0. */
+/* Returns a single id space for all messages, or no id space if `space` is 0. */
 struct id_spaces id_spaces_one(uint64_t space);
 /* Returns the id space of a message; 0: not known yet. */
 uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id);
@@ -49,7 +51,8 @@ static inline bool id_is_hashed(const struct id_spaces *spaces, uint64_t id)
 {
     return spaces->hashed_from != 0 && id >= spaces->hashed_from;
 }
-/* These return the upper half of a public id: of a hashed one in this id space, and of any. */
+/* These two return the upper half of a public id: the first for a hashed id in this id space, the
+ * second for any id. */
 uint64_t id_space_hashed(uint64_t space, struct id_source source);
 uint64_t id_space_public(const struct id_spaces *spaces, struct id_source source);
 

@@ -1,8 +1,8 @@
 /* inbox_delay.h - when a webhook of an inbox with a delay is due.
  *
  * Scheduled messages get their positions by due time, and then by id. So webhooks with a key keep
- * their order if none is due before an earlier one, and none skips the schedule while an earlier one
- * is in it:
+ * their order under two conditions: none is due before an earlier one, and none skips the schedule
+ * while an earlier one is in it. Three rules ensure that:
  *
  * - The delay counts from the log's clock, which a new leader cannot set back.
  * - When the delay gets shorter, apply stores the last due time in `not_before_ms`. The leader
@@ -29,7 +29,7 @@ static inline uint64_t inbox_delay_soonest_ms(uint64_t start_ms)
     return start_ms + 1;
 }
 
-/* Returns a time after which no webhook is due that has come with these options. */
+/* Returns the latest due time of any webhook that has arrived under these options. */
 uint64_t inbox_delay_latest_ms(const struct inbox_options *inbox, uint64_t log_ms);
 
 static inline bool inbox_delay_shrinks(const struct inbox_options *stored,

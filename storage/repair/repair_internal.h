@@ -14,35 +14,37 @@ struct repair {
     uint64_t corrected;
     uint64_t deleted[DATABASE_COUNT];
     struct encoder *losses;
-    void *step; /* What the current step keeps. */
+    void *step; /* The current step's own state. */
 };
 
-/* Tells the user of a loss. `subject` is a format. */
+/* Reports a loss to the user. `subject` is a printf format that names what was lost. */
 void repair_tell(struct repair *repair, const char *sentence, const char *subject, ...)
     __attribute__((format(printf, 3, 4)));
-/* Calls `visit` with a copy of each record, so it may write. */
+/* Calls `visit` with a copy of each record, so that `visit` may write to the store. */
 typedef int repair_visit(struct repair *repair, struct slice key, struct slice content);
 int repair_each(struct repair *repair, enum database database, repair_visit *visit);
 bool repair_has(struct repair *repair, enum database database, struct key key);
 /* Writes the record, unless the key exists. */
 int repair_add(struct repair *repair, enum database database, struct key key, struct slice content);
 
-extern const struct progress repair_lost_progress; /* Its `next` is 0. */
+/* The progress of a publisher whose own was lost. Its `next` is 0. */
+extern const struct progress repair_lost_progress;
 
-/* Before machine_load(): topics, publishers and tokens. */
+/* Repairs topics, publishers and tokens. Call it before machine_load(). */
 int repair_owners(struct repair *repair);
-/* After it: the indexes of messages, and the counters of topics. */
+/* Repairs the indexes of messages and the counters of topics. Call it after machine_load(). */
 int repair_messages(struct repair *repair);
-/* After that: the tables of blocks. */
+/* Repairs the tables of blocks. Call it after repair_messages(). */
 int repair_blocks(struct repair *repair);
-/* Tells which messages of the topics cannot be read. */
+/* Reports which messages of the topics cannot be read. */
 int repair_tell_messages(struct repair *repair);
-/* Last: the indexes of deliveries, and the counters of publishers. */
+/* Repairs the indexes of deliveries and the counters of publishers. Call it last. */
 int repair_deliveries(struct repair *repair);
 
-/* Makes the store that the steps work on. */
+/* Copies the sound records to the new store that the steps work on. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
-/* Instead corrects wrong bits in the open store. Errors: ERR_CORRUPT if there is other damage. */
+/* Corrects wrong bits in the open store, as the alternative to repair_copy(). Errors: ERR_CORRUPT
+ * if there is other damage. */
 int repair_correct(struct repair *repair, const char *directory);
 
 #endif

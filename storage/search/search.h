@@ -17,34 +17,38 @@
 
 struct index;
 
-/* Conditions; 0, empty and NULL members match everything. Times are inclusive. */
+/* The conditions of a search. Members that are 0, empty or NULL match everything. Times are
+ * inclusive. */
 struct message_query {
     const uint32_t *reach; /* Topics that the caller may see; NULL: all. */
     uint32_t reach_count;
     uint32_t topic_id;
     uint32_t publisher_id;
-    /* Set of 1 << enum delivery_state: a delivery is in one; 0: in any. */
+    /* The states of which a delivery must have one, as bits 1 << enum delivery_state; 0: any. */
     uint32_t states;
-    /* Selects by the last failure of that delivery. */
+    /* The condition on the last failure of the matching delivery. */
     struct failure_filter failure;
     struct slice key;
     const struct search_term *terms;
-    uint32_t term_count;   /* At most BOUND_SEARCH_TERMS. */
-    struct slice text;     /* Substring of the payload. */
-    struct slice site;     /* As for provenance_has_site(). */
-    uint64_t origin_space; /* The halves of an id for provenance_has_id(). */
+    uint32_t term_count; /* At most BOUND_SEARCH_TERMS. */
+    struct slice text;   /* Substring of the payload. */
+    struct slice site;   /* The site, as for provenance_has_site(). */
+    /* The id space of an origin id. It and `origin_id` are for provenance_has_id(). */
+    uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
     uint64_t received_to_ms;
     uint64_t processed_from_ms;
     uint64_t processed_to_ms;
-    bool oldest_first;           /* Not in a search by processed time. */
+    /* Oldest messages come first. This is not possible in a search by processed time. */
+    bool oldest_first;
     struct search_cursor cursor; /* `next` of the previous page. */
     uint32_t limit;
-    /* If the topic has more publishers, a message gets only so many matching deliveries; 0: all. */
+    /* The most matching deliveries that a message comes with, if its topic has more publishers than
+     * that; 0: all. */
     uint32_t deliveries_max;
-    /* Budgets; 0 or NULL: unlimited. At least one message is examined. */
-    uint32_t looks_max; /* Messages and rows examined. */
+    /* The budgets of a page; 0 or NULL: unlimited. At least one message is examined. */
+    uint32_t looks_max; /* The most messages and rows to examine. */
     /* Called every few messages; returns true to end the page. */
     bool (*spent)(void *context);
     void *spent_context;
@@ -57,10 +61,11 @@ static inline bool message_query_by_processed(const struct message_query *query)
 struct message_page {
     struct message_view *messages;
     uint32_t count;
-    struct search_cursor next; /* id 0: no more pages. */
+    struct search_cursor next; /* The cursor of the next page. Its id is 0 if there is none. */
     bool cut;                  /* The budget ended the page. */
-    /* Everything newer was examined (by processed time in such a search), or everything older with
-     * oldest_first; 0: everything was. */
+    /* The time that the search has reached: all newer messages were examined, or all older ones
+     * with oldest_first. A search by processed time gives a processed time. 0: everything was
+     * examined. */
     uint64_t searched_ms;
 };
 

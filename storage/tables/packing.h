@@ -12,17 +12,17 @@
 #include "storage/db/record.h"
 #include "storage/db/run.h"
 
-/* What one run adds to the tables. Zeroed: it is no block, or does not exist. */
+/* What one run adds to the tables. It is zeroed if the run is not a block, or does not exist. */
 struct block_account {
     uint64_t message_bytes;
     uint64_t block_bytes;
     bool thin;
 };
 
-/* `left` is the size of the run's records that are not removed. */
+/* Returns a run's account. `left` is the size of the run's records that are not removed. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
-/* The row is zeroed if nothing was ever packed. */
+/* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
 int packing_get(struct transaction *transaction, struct packing_row *ret_row, struct error *error);
 int packing_put(struct transaction *transaction, const struct packing_row *row,
                 struct error *error);

@@ -5,8 +5,9 @@
  *     topic u32, cause u8, block u64   a hash u64 for each removed message among 128 ids
  *
  * The hash covers the message's bytes, because a copy of this cluster gives the same ids to other
- * messages. Each cause keeps the BOUND_TOMBSTONES highest ids, so that a busy topic does not forget
- * what was erased. A row that is lost to damage only lets its messages come back.
+ * messages. The BOUND_TOMBSTONES highest ids are kept for each cause separately, so that a busy
+ * topic does not forget what was erased. A row that is lost to damage only lets its messages come
+ * back.
  * Errors: ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_TOMBSTONE_H
 #define POSTOFFICE_STORAGE_TOMBSTONE_H
@@ -19,14 +20,15 @@ struct tombstone {
     uint64_t id;
     uint64_t hash;
 };
-/* Returns the tombstone of a message that has, or had, this id here. No link changes it. */
+/* Returns the tombstone of a message that has, or had, this id here. It stays the same when the
+ * message passes through links. */
 struct tombstone tombstone_of(uint64_t id, const struct message *message);
 
-/* Adds tombstones, fastest in the order of their ids. Overwrites `scratch`. */
+/* Adds tombstones. That is fastest if they are sorted by id. Overwrites `scratch`. */
 int tombstones_add(struct transaction *transaction, struct encoder *scratch, uint32_t topic_id,
                    enum tombstone_cause cause, const struct tombstone *all, uint32_t count,
                    struct error *error);
-/* Returns 0 if the topic has it, for any cause. Errors: ERR_NOT_FOUND. */
+/* Returns 0 if the topic has this tombstone, for any cause. Errors: ERR_NOT_FOUND. */
 int tombstone_find(struct transaction *transaction, uint32_t topic_id, struct tombstone tombstone,
                    struct error *error);
 
