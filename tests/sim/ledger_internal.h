@@ -25,7 +25,7 @@ void ledger_record_room(struct world *world);
 /* Returns false if the command is not about topics, retention or purging. */
 bool ledger_record_topic(struct world *world, const struct command *command,
                          const struct command_result *result, uint64_t index);
-/* Allows a message that is to be sent again to reach its receiver again. */
+/* Notes that a message will be sent again, so that it may reach its receiver once more. */
 void ledger_send_again(struct world *world, uint32_t publisher_id, uint64_t position);
 void ledger_record_replay_start(struct world *world, const struct command *command,
                                 const struct command_result *result);

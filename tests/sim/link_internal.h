@@ -5,7 +5,7 @@
 #include "link.h"
 #include "world.h"
 
-/* Lives as long as the run. */
+/* A link's request. It lives as long as the simulation's run. */
 struct request {
     uint32_t number;
     struct node *sender;
@@ -15,7 +15,7 @@ struct request {
     bool has_lines;
     struct link_head head;
     struct encoder body;
-    uint64_t index; /* The last entry that its sender had applied. */
+    uint64_t index; /* The last entry that the request's sender had applied. */
     uint64_t started_ms;
     bool was_undecided[CHUNK_MAX];
     bool was_doubtful[CHUNK_MAX];
@@ -33,7 +33,7 @@ struct link {
     /* What the centre has stored, by publisher and position: a bit for each replay, from 0. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     uint64_t last[PUBLISHERS_MAX + 1]; /* The highest position that came in order. */
-    /* The entry that its sender had applied, for the last request that has delivered a position. */
+    /* For each position, the `index` of the last request that delivered it. */
     uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
     bool has_lost;
