@@ -2,12 +2,14 @@
 
 import re
 import shlex
+import time
 
 import pytest
 
-from manual import blocks, exchanges, wait_ready
+from manual import blocks, exchanges, replace, wait_ready
 from marks import release_only
 from node import wait_until
+from receiver import ok
 from sandbox import why_not
 
 pytestmark = [release_only, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
@@ -96,6 +98,10 @@ class Reader:
             self.machine.end(self.receiver)
             self.receiver = None
 
+    def sign_in(self, flags=""):
+        create = f"postoffice token create --name admin --role admin --quiet {flags}"
+        self.type(f"POSTOFFICE_TOKEN=$({create})")
+
     def expect_received(self, heading):
         (shown,) = blocks(self.page, "text", heading)
         expect_eventually(self.received, shown, str.endswith)
@@ -153,3 +159,45 @@ def test_targets(machine, read):
     reader.listen("--delay 10s")
     reader.follow("Timeouts and slow networks")
     reader.follow("TLS handshakes")
+
+
+def test_customers(machine, read):
+    reader = read("docs/customers.md")
+    reader.sign_in("--file tokens")
+    (machine.home / "types").write_text("order.paid      An order was paid.\nuser.deleted\n")
+    reader.serve(
+        "postoffice serve --api-tokens-file tokens --event-types-file types "
+        "--target-policy strict --target-allow 127.0.0.0/8"
+    )
+    for heading in ("Set up", "The portal", "Event types", "What a customer can see and do"):
+        reader.follow(heading)
+    reader.follow("Your own services")
+    reader.listen()
+    reader.type("postoffice publisher change 1 --target http://127.0.0.1:8000/ --of-customer no")
+    reader.type("postoffice publisher resume 1")
+    payload = '{"type": "order.paid", "order": 42}'
+    wait_until(lambda: payload in reader.received(), "it arrives with its type")
+
+    # A customer without an endpoint is sent twice its quota, and no message is refused.
+    (create, _), _ = exchanges(blocks("docs/customers.md", "console")[0])
+    reader.type(replace(create, acme="idle", **{"100MiB": "10KiB"}))
+    sent = reader.type(f"""postoffice send -t idle '"{"x" * 2048}"'\n""" * 10)
+    assert sent.split() == [str(number) for number in range(2, 12)]
+
+
+def test_the_customers_guide_accepts_only_genuine_requests(node, new_receiver, monkeypatch):
+    defined = {}
+    exec(blocks("docs/customer-guide.md", "python")[0], defined)
+    is_genuine = defined["is_genuine"]
+    receiver = new_receiver(ok)
+    node.topic()
+    node.publisher(receiver.url)
+    secrets = [node.post("/api/publishers/1/rotate-secret", {}).json() for _ in range(2)]
+    old, new = (each["data"]["secret"] for each in secrets)
+    node.post("/api/messages", {"topic": "orders", "payload": "ä"})
+    (got,) = wait_until(lambda: receiver.requests, "it arrives")
+    assert is_genuine(old, got.headers, got.body) and is_genuine(new, got.headers, got.body)
+    assert not is_genuine("whsec_b3RoZXI=", got.headers, got.body)
+    assert not is_genuine(new, got.headers, b"forged") and not is_genuine(new, {}, got.body)
+    monkeypatch.setattr(time, "time", lambda: int(got.headers["webhook-timestamp"]) + 301)
+    assert not is_genuine(new, got.headers, got.body)
