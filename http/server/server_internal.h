@@ -89,7 +89,7 @@ void dispatch_again(struct request *request);
 /* Repeats the checks of an admitted request, once this node has caught up. */
 void dispatch_readmit(struct request *request);
 
-/* request.c, for the sources of requests */
+/* request.c, for client.c and forwarded.c, which create requests */
 /* Sets the members of the request that follow from its method, target and header fields. The caller
  * has set the fields. */
 void request_begin(struct request *request, struct slice method, struct slice target);

@@ -19,7 +19,7 @@ struct block_account {
     bool thin;
 };
 
-/* Returns a run's account. `left` is the size of the run's records that are not removed. */
+/* Returns what a run adds to the tables. `left` is the size of its remaining records. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
 /* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
