@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from manual import blocks, exchanges, replace, wait_ready
+from manual import blocks, commands, exchanges, replace, wait_ready
 from marks import release_only
 from node import wait_until
 from receiver import ok
@@ -17,7 +17,7 @@ pytestmark = [release_only, pytest.mark.skipif(why_not() is not None, reason=str
 # These commands only look, so they are repeated until the node has done its work.
 LOOKS = r"postoffice (search|explain|audit|status|\w+ (list|show|request|refusals))|curl .*/metrics"
 DIFFERS_FROM_RUN_TO_RUN = {
-    "TIME": r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+Z)?|\d\d:\d\d:\d\d|\b\d{10}\b",
+    "TIME": r"\d{4}-\d\d-\d\d[T\s]\d\d:\d\d:\d\d(\.\d+Z)?|\d\d:\d\d:\d\d|\b\d{10}\b",
     "ID": r"\b(msg_|po_|whsec_)[\w+/=-]{20,}|\b[0-9a-f]{12,}\b",
     "DURATION": r"\b\d+( ms|s)\b",
 }
@@ -40,9 +40,11 @@ server.serve_forever()
 
 
 def steady(text):
+    """The words of a text, without colours and what differs from run to run."""
+    text = re.sub(r"\x1b\[[\d;]*m", "", text)
     for name, pattern in DIFFERS_FROM_RUN_TO_RUN.items():
-        text = re.sub(pattern, name, " ".join(text.split()))
-    return text
+        text = re.sub(pattern, name, text)
+    return " ".join(text.split())
 
 
 def expect_eventually(read, shown, fits=str.__eq__):
@@ -73,15 +75,22 @@ class Reader:
         left = [each for each in blocks(self.page, "console", heading) if each in self.unread]
         assert left, heading
         for block in left[:count]:
-            self.unread.remove(block)
-            for command, shown in exchanges(block):
-                if re.match(LOOKS, command):
-                    expect_eventually(lambda again=command: self.type(again), shown)
-                elif "[y/N] y\n" in shown:  # The terminal echoes the answer before the question.
-                    told = self.type(command, "y").replace("y\n", "", 1)
-                    assert steady(told) == steady(shown.replace("[y/N] y", "[y/N]"))
-                else:
-                    assert steady(self.type(command)) == steady(shown)
+            self.run(block)
+
+    def follow_to_the_end(self):
+        while self.unread:
+            self.run(self.unread[0])
+
+    def run(self, block):
+        self.unread.remove(block)
+        for command, shown in exchanges(block):
+            if re.match(LOOKS, command):
+                expect_eventually(lambda again=command: self.type(again), shown)
+            elif "[y/N] y\n" in shown:  # The terminal echoes the answer before the question.
+                told = self.type(command, "y").replace("y\n", "", 1)
+                assert steady(told) == steady(shown.replace("[y/N] y", "[y/N]"))
+            else:
+                assert steady(self.type(command)) == steady(shown)
 
     def serve(self, command="postoffice serve", port=4000):
         node, _ = self.machine.start(command)
@@ -169,9 +178,7 @@ def test_customers(machine, read):
         "postoffice serve --api-tokens-file tokens --event-types-file types "
         "--target-policy strict --target-allow 127.0.0.0/8"
     )
-    for heading in ("Set up", "The portal", "Event types", "What a customer can see and do"):
-        reader.follow(heading)
-    reader.follow("Your own services")
+    reader.follow_to_the_end()
     reader.listen()
     reader.type("postoffice publisher change 1 --target http://127.0.0.1:8000/ --of-customer no")
     reader.type("postoffice publisher resume 1")
@@ -179,7 +186,7 @@ def test_customers(machine, read):
     wait_until(lambda: payload in reader.received(), "it arrives with its type")
 
     # A customer without an endpoint is sent twice its quota, and no message is refused.
-    (create, _), _ = exchanges(blocks("docs/customers.md", "console")[0])
+    create = commands("docs/customers.md")[0].splitlines()[0]
     reader.type(replace(create, acme="idle", **{"100MiB": "10KiB"}))
     sent = reader.type(f"""postoffice send -t idle '"{"x" * 2048}"'\n""" * 10)
     assert sent.split() == [str(number) for number in range(2, 12)]
@@ -201,3 +208,13 @@ def test_the_customers_guide_accepts_only_genuine_requests(node, new_receiver, m
     assert not is_genuine(new, got.headers, b"forged") and not is_genuine(new, {}, got.body)
     monkeypatch.setattr(time, "time", lambda: int(got.headers["webhook-timestamp"]) + 301)
     assert not is_genuine(new, got.headers, got.body)
+
+
+def test_inbox(read):
+    reader = read("docs/inbox.md")
+    reader.serve()
+    reader.listen()
+    reader.follow("Incoming webhooks")
+    reader.expect_received("Incoming webhooks")
+    reader.sign_in()
+    reader.follow_to_the_end()

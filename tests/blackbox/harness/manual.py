@@ -19,6 +19,11 @@ def exchanges(block):
     return re.findall(r"^\$ (.*\n(?:    .*\n)*)((?:(?!\$ ).*\n)*)", block, re.M)
 
 
+def commands(page):
+    """The commands of each console block of a page, without their output."""
+    return ["".join(each for each, _ in exchanges(block)) for block in blocks(page, "console")]
+
+
 def replace(text, **words):
     """Fills in what a person has to; each word must be there."""
     for word, value in words.items():
