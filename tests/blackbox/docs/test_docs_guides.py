@@ -218,3 +218,19 @@ def test_inbox(read):
     reader.expect_received("Incoming webhooks")
     reader.sign_in()
     reader.follow_to_the_end()
+
+
+def test_sites(machine, read):
+    reader = read("docs/sites.md")
+    start_centre, start_site, _ = blocks("docs/sites.md")[0].splitlines()
+    centre = reader.serve(start_centre)
+    reader.serve(start_site, 4100)
+    reader.listen()
+    reader.follow("Set it up")
+    reader.expect_received("Set it up")
+    reader.follow("Find a site's message")
+    machine.end(centre)
+    reader.follow("When something fails")
+    reader.serve(start_centre)
+    wait_until(lambda: '{"receipt": 2}' in reader.received(), "the waiting message arrives")
+    reader.follow_to_the_end()
