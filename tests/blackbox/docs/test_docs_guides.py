@@ -61,7 +61,7 @@ class Reader:
     def __init__(self, machine, page):
         self.machine, self.page = machine, page
         self.unread = blocks(page, "console")
-        self.receiver = self.received = None
+        self.receiver = self.received = self.printed = None
         machine.run("touch .variables")
 
     def type(self, command, answer=""):
@@ -90,7 +90,8 @@ class Reader:
                 told = self.type(command, "y").replace("y\n", "", 1)
                 assert steady(told) == steady(shown.replace("[y/N] y", "[y/N]"))
             else:
-                assert steady(self.type(command)) == steady(shown)
+                self.printed = self.type(command)
+                assert steady(self.printed) == steady(shown)
 
     def serve(self, command="postoffice serve", port=4000):
         node, _ = self.machine.start(command)
@@ -167,6 +168,7 @@ def test_targets(machine, read):
     reader.follow("Self-signed certificates")
     reader.listen("--delay 10s")
     reader.follow("Timeouts and slow networks")
+    reader.type("postoffice publisher change erp --ordering strict")  # One handshake at a time.
     reader.follow("TLS handshakes")
 
 
@@ -233,4 +235,20 @@ def test_sites(machine, read):
     reader.follow("When something fails")
     reader.serve(start_centre)
     wait_until(lambda: '{"receipt": 2}' in reader.received(), "the waiting message arrives")
+    reader.follow_to_the_end()
+
+
+def test_security(machine, read):
+    reader = read("docs/security.md")
+    reader.follow("Tokens", 1)
+    reader.type(f"POSTOFFICE_TOKEN={reader.printed.split()[-1]}")
+    (serve,) = blocks("docs/security.md", under="Tokens")
+    node = reader.serve(serve)
+    for heading in ("Tokens", "File tokens", "Cluster tokens", "Rotate a token", "Roles"):
+        reader.follow(heading)
+    reader.follow("Topic-scoped tokens")
+    reader.follow("Secrets")
+    machine.end(node)
+    (with_key,) = blocks("docs/security.md", under="Encrypt stored secrets")
+    reader.serve(f"export POSTOFFICE_API_TOKENS_FILE=tokens\n{with_key}")
     reader.follow_to_the_end()
