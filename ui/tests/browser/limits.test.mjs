@@ -56,7 +56,7 @@ test('the cluster page shows the store against its limit', async (t) => {
 test('the cluster page shows the key for stored secrets', async (t) => {
     const key = fileURLToPath(new URL('../../../tests/blackbox/harness/secrets.key', import.meta.url))
     const { cluster } = await startCluster(1, [`--secrets-key-file=${key}`])
-    await says(await open(t, cluster.nodes[0].url, 'cluster'), /Key\s+a27a3497a67f2b07\s+Still to convert\s+0\srecords/)
+    await says(await open(t, cluster.nodes[0].url, 'cluster'), /Key\s*a27a3497a67f2b07\s*Still to convert\s*0\srecords/)
 })
 
 test('the cluster page shows what compression saves, and a topic says how it counts', async (t) => {
