@@ -6,9 +6,9 @@ import json
 import os
 import subprocess
 
+import senders
 from node import Node, wait_until
 from steps.delivery import verify
-from steps.inbox import post
 from steps.targets import CLIENT
 
 
@@ -142,7 +142,8 @@ class Records:
         assert requests["basic"].headers["authorization"] == f"Basic {basic}"
         for secret, status in ((self.inbox[0], 200), (self.inbox[1], 200), ("***", 401)):
             body = json.dumps(word("body")).encode()
-            assert post(node, "in", body, word("id"), secret=secret).status == status
+            headers = senders.signed("github", body, word("id"), secret=secret)
+            assert node.request("POST", "/in/in", body, headers).status == status
         for name, option, value in (
             ("oauth", "oauth_client_secret", self.oauth),
             ("tls", "client_key", self.private_key),
