@@ -1,12 +1,11 @@
 """A reader who follows a guide from top to bottom sees the output that it shows."""
 
 import re
-import shlex
 import time
 
 import pytest
 
-from manual import blocks, commands, exchanges, replace, wait_ready
+from manual import blocks, commands, exchanges, on_terminal, replace, wait_ready
 from marks import release_only
 from node import wait_until
 from receiver import ok
@@ -66,9 +65,8 @@ class Reader:
 
     def type(self, command, answer=""):
         """Returns what the command prints, which includes its errors."""
-        script = f"stty cols 200; . ./.variables; set -a\n{command}\nexport -p >.variables"
-        terminal = f"SHELL=/bin/bash script -qec {shlex.quote(script)} /dev/null"
-        return self.machine.run(f"echo {answer} | {terminal}" if answer else terminal)
+        script = f". ./.variables; set -a\n{command}\nexport -p >.variables"
+        return on_terminal(self.machine, script, answer)
 
     def follow(self, heading, count=None):
         """Runs the next examples under this heading, or all that are left there."""

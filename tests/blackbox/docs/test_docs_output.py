@@ -1,11 +1,10 @@
 """The output that the manual shows is what the program prints."""
 
 import re
-import shlex
 
 import pytest
 
-from manual import blocks, commands, replace, wait_ready
+from manual import blocks, commands, on_terminal, replace, wait_ready
 from marks import release_only
 from node import ROOT, wait_until
 from receiver import ok
@@ -32,10 +31,6 @@ def expect_eventually(read, expected, fits=str.__eq__):
 
 @in_sandbox
 def test_the_tutorial_shows_the_real_output(machine):
-    def on_terminal(command, before=""):
-        quoted = shlex.quote("stty cols 200; " + command)
-        return machine.run(f"{before}script -qec {quoted} /dev/null")
-
     def has_answered():
         return '"in_flight":0,' in machine.run("curl -s http://127.0.0.1:4000/api/publishers/1")
 
@@ -57,12 +52,12 @@ def test_the_tutorial_shows_the_real_output(machine):
                 receiver, received = machine.start(command)
                 expect_eventually(received, shown)
             elif re.match("postoffice (search|explain)", command):
-                expect_eventually(lambda again=command: on_terminal(again), shown)
+                expect_eventually(lambda again=command: on_terminal(machine, again), shown)
             elif "[y/N] y\n" in shown:  # The terminal echoes the answer when it is typed.
-                told = steady(on_terminal(command, "echo y | "))
+                told = steady(on_terminal(machine, command, "y"))
                 assert told.replace("y\n", "", 1) == steady(shown).replace("y\n", "", 1)
             else:
-                assert steady(on_terminal(command)) == steady(shown)
+                assert steady(on_terminal(machine, command)) == steady(shown)
     assert compared == page.count("\n$ ") > 10
 
 

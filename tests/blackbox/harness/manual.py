@@ -1,6 +1,7 @@
 """The blocks of the manual's pages, for tests that run them as they stand."""
 
 import re
+import shlex
 
 from node import ROOT
 
@@ -30,6 +31,14 @@ def replace(text, **words):
         assert word in text, f"{word} is not in: {text}"
         text = text.replace(word, value)
     return text
+
+
+def on_terminal(machine, command, answer=""):
+    """Returns what a command prints to a terminal, which first echoes the answer. script(1) would
+    miss the end of a command that was paused."""
+    spawn = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+    run = shlex.join(["python3", "-c", spawn, "bash", "-c", f"stty cols 200; {command}"])
+    return machine.run(f"echo {answer} | {run}" if answer else run)
 
 
 def wait_ready(machine, port=4000):
