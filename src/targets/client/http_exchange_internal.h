@@ -29,7 +29,7 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
 /* Returns whether a new connection may be made now. Otherwise the request is postponed. libcurl
  * may find a kept connection, so for its requests this is asked only when it wants a socket. */
 bool http_exchange_begin_handshake(struct http_exchange *exchange);
-void http_exchange_end_handshake(struct http_exchange *exchange, bool is_connected);
+void http_exchange_end_handshake(struct http_exchange *exchange);
 void http_exchange_count_handshake(const struct http_exchange *exchange, bool is_resumed);
 /* Takes a request away from its client until its handshake may run. */
 void http_exchange_postpone(struct http_exchange *exchange);
