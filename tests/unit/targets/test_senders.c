@@ -4,6 +4,7 @@
  *   - Each ticket returns, and is reported exactly once unless it was cancelled.
  *   - A request goes out only with a valid permit and a lease. One that is reported as not sent has
  *     not arrived.
+ *   - A request goes to the target that its publisher had when it was dispatched.
  *
  * The linker redirects three functions, so that each rule can be switched off. */
 #include "src/targets/senders.h"
@@ -61,10 +62,13 @@ bool __wrap_permit_issuer_is_closed(const struct permit_issuer *issuer)
 /* The public id of a request is its index. */
 static struct request {
     uint32_t publisher_id;
+    uint16_t port;
+    _Atomic uint16_t arrival_port;
     _Atomic enum { ANSWERS, HANGS, ASKS_TO_WAIT } behaviour;
     atomic_uint arrivals;
     uint32_t reports;
-    bool is_forbidden; /* Its permit or the lease had ended before a sender got it. */
+    uint32_t questions; /* The number of calls of the loop's allows(). */
+    bool is_forbidden;  /* Its permit or the lease had ended before a sender got it. */
     bool is_cancelled;
     bool is_unsent;
 } requests[REQUESTS_MAX];
@@ -93,6 +97,9 @@ static bool respond(int peer)
         abort();
     struct request *request = &requests[strtoul(id + strlen(header), NULL, 10)];
     const char *response = request->behaviour == ANSWERS ? ok : wait;
+    struct sockaddr_in own = {0};
+    (void)getsockname(peer, (struct sockaddr *)&own, &(socklen_t){sizeof own});
+    request->arrival_port = ntohs(own.sin_port);
     request->arrivals++;
     if (request->behaviour != HANGS)
         (void)send(peer, response, strlen(response), MSG_NOSIGNAL);
@@ -184,6 +191,15 @@ static void on_report(void *context, const struct target_result *result)
     run.late_reports += request->is_cancelled || run.is_closing;
 }
 
+static bool on_question(void *context, uint32_t epoch, uint32_t publisher_id, uint64_t token)
+{
+    (void)context;
+    (void)epoch;
+    (void)publisher_id;
+    requests[token].questions++;
+    return false;
+}
+
 static void begin(uint64_t seed)
 {
     const struct message message = {.id = 1, .payload = slice_text("1")};
@@ -206,32 +222,41 @@ static void begin(uint64_t seed)
                                             .ca_store = run.ca_store};
     run.senders = senders_new(&parts, THREADS, &run.lease_until_ms);
     run.target = senders_target(run.senders);
-    run.target->port = (struct target_port){.report = on_report};
+    run.target->port = (struct target_port){.allows = on_question, .report = on_report};
     for (uint32_t id = 1; id <= PUBLISHERS; id++)
         run.publishers[id].issuer = permit_issuer_new();
 }
 
-static struct request *send_one(uint32_t id)
+enum purpose { MESSAGE, TEST, CHECK };
+
+static struct request *send_for(uint32_t id, enum purpose purpose)
 {
     char url[64];
     char public_id[16];
     uint32_t index = run.count++;
-    snprintf(url, sizeof url, "http://127.0.0.1:%u/",
-             receiver.ports[run.publishers[id].port_index]);
+    requests[index].port = receiver.ports[run.publishers[id].port_index];
+    snprintf(url, sizeof url, "http://127.0.0.1:%u/", requests[index].port);
     snprintf(public_id, sizeof public_id, "%u", index);
     const struct publisher_options options = {.target = slice_text(url), .timeout_seconds = 600};
     const struct delivery_send send = {
-        .epoch = EPOCH,
+        .epoch = purpose == TEST ? 0 : EPOCH,
         .publisher_id = id,
         .token = index,
         .options = &options,
         .topic = slice_text("orders"),
         .shared = run.message,
         .attempt = 1,
+        .test = purpose == TEST,
+        .check = purpose == CHECK,
         .permit = permit_issue(run.publishers[id].issuer, clock_wall_ms(), UINT64_MAX)};
     requests[index].publisher_id = id;
     run.target->send(run.target, &send, public_id);
     return &requests[index];
+}
+
+static struct request *send_one(uint32_t id)
+{
+    return send_for(id, MESSAGE);
 }
 
 static void flush(void)
@@ -353,6 +378,7 @@ static uint32_t count_breaches(uint64_t seed)
         breaches += each->reports > 1 || each->arrivals > 1;
         breaches += settles && each->reports == 0 && !each->is_cancelled && !hangs;
         breaches += each->arrivals > 0 && (each->is_forbidden || each->is_unsent);
+        breaches += each->arrivals > 0 && each->arrival_port != each->port;
     }
     return breaches;
 }
@@ -394,12 +420,45 @@ static void test_retry_after_holds_a_publisher_before_the_loop_knows(void **stat
     end();
 }
 
+/* The thread gets both orders at once, so it cancels before the response comes. */
+static void test_a_users_test_outlives_the_cancel_of_its_publisher(void **state)
+{
+    (void)state;
+    begin(1);
+    const struct request *test = send_for(1, TEST);
+    cancel(1);
+    while (is_busy())
+        turn();
+    assert_int_equal(test->reports, 1);
+    assert_int_equal(test->arrivals, 1);
+    end();
+}
+
+/* That question is how the pipeline learns that its target is back. */
+static void test_the_loop_is_asked_about_a_check_only_if_it_has_connected(void **state)
+{
+    (void)state;
+    begin(1);
+    for (uint32_t connects = 0; connects <= 1; connects++) {
+        run.policy.loopback = connects;
+        senders_refresh(run.senders);
+        const struct request *check = send_for(1, CHECK);
+        while (check->reports == 0)
+            turn();
+        assert_int_equal(check->questions, connects);
+        assert_int_equal(check->arrivals, 0);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tickets_return_once_and_go_out_only_if_permitted),
         cmocka_unit_test(test_each_missing_rule_breaks_a_law),
         cmocka_unit_test(test_retry_after_holds_a_publisher_before_the_loop_knows),
+        cmocka_unit_test(test_a_users_test_outlives_the_cancel_of_its_publisher),
+        cmocka_unit_test(test_the_loop_is_asked_about_a_check_only_if_it_has_connected),
     };
     (void)signal(SIGPIPE, SIG_IGN);
     return cmocka_run_group_tests(tests, NULL, NULL);
