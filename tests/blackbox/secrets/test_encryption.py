@@ -166,6 +166,16 @@ def test_a_node_without_its_key_stops_and_keeps_its_data(
     records.check(node)
 
 
+def test_a_node_needs_its_key_before_it_has_any_secret(new_node, tmp_path):
+    """Otherwise it could not encrypt the first one."""
+    key = new_key()
+    node = give_keys(new_node(start=False), tmp_path, key).start()
+    wait_key(node, key)
+    assert node.stop() == 0
+    assert give_keys(node, tmp_path).start(wait=False).wait_exit() == 1
+    assert f"key {id_of(key)}, which this node lacks" in node.log()
+
+
 def test_a_member_without_the_key_is_not_rebuilt(new_cluster, receiver, authority, tmp_path):
     key = new_key()
     cluster = new_cluster(make=with_keys(tmp_path, key))

@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import time
 
 import pytest
 
@@ -75,6 +76,7 @@ def test_a_key_is_used_only_when_all_members_have_it(new_cluster, receiver, auth
     wait_until(
         lambda: "not in use yet" in wait_headline(first, "secrets")[0], "it waits for node 3"
     )
+    time.sleep(2)  # The leader chooses the key once a second.
     assert state(first) == {"key": None, "waiting_records": 0}
     give_keys(last, tmp_path, key).start()
     for node in cluster.nodes:

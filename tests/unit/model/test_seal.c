@@ -409,6 +409,22 @@ static int set_up(void **state)
     return 0;
 }
 
+/* Two values with one nonce give each other away. A random byte stays the same in all these draws
+ * once in 2^120 runs. */
+static void test_each_byte_of_a_nonce_is_drawn_anew(void **state)
+{
+    uint8_t first[SEAL_NONCE_SIZE] = {0}, changed[SEAL_NONCE_SIZE] = {0};
+    (void)state;
+    seal_nonce_new(first);
+    for (int draw = 0; draw < 15; draw++) {
+        uint8_t next[SEAL_NONCE_SIZE] = {0};
+        seal_nonce_new(next);
+        for (size_t i = 0; i < SEAL_NONCE_SIZE; i++)
+            changed[i] |= first[i] ^ next[i];
+    }
+    assert_null(memchr(changed, 0, sizeof changed));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -418,6 +434,7 @@ int main(void)
         cmocka_unit_test(test_secrets_do_not_open_beside_another_target),
         cmocka_unit_test(test_what_changes_without_a_key_still_opens),
         cmocka_unit_test(test_only_the_ciphertext_depends_on_a_secret),
+        cmocka_unit_test(test_each_byte_of_a_nonce_is_drawn_anew),
         cmocka_unit_test(test_a_missing_key_is_named_and_is_no_corruption),
         cmocka_unit_test(test_sealed_options_are_frozen),
         cmocka_unit_test(test_commands_are_frozen),
