@@ -12,6 +12,7 @@ enum {
     RESERVED_THREADS = 4,
     PER_HTTP_THREAD = 6,
     PER_SENDER_THREAD = 10, /* Those of libuv, libcurl and c-ares. */
+    SPARE_PER_SENDER_THREAD = 1000,
     SENDER_THREADS_MAX = 8, /* By default. */
     SHARE_MIN = 8,
 };
@@ -23,13 +24,13 @@ static uint32_t least_for(uint32_t http_threads, uint32_t sender_threads)
            2 * SHARE_MIN;
 }
 
-/* Further threads take at most a tenth of the spare descriptors, so the default never makes a limit
- * too low. */
+/* Each further thread needs many spare descriptors. If sockets are scarce, each new connection closes
+ * an idle one, and many threads open them so fast that none lasts until its next request. */
 static uint32_t default_sender_threads(uint32_t http_threads, rlim_t limit)
 {
     uint32_t least = least_for(http_threads, 1);
     uint32_t processors = processors_count();
-    rlim_t affordable = 1 + (limit > least ? limit - least : 0) / 10 / PER_SENDER_THREAD;
+    rlim_t affordable = 1 + (limit > least ? limit - least : 0) / SPARE_PER_SENDER_THREAD;
     return (uint32_t)MIN(MIN(processors, SENDER_THREADS_MAX), affordable);
 }
 

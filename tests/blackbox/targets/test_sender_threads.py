@@ -115,9 +115,10 @@ def gate(authority, request):
         ([], 0, min(len(os.sched_getaffinity(0)), 8)),
         (["taskset", "-c", str(min(os.sched_getaffinity(0)))], 0, 1),
         (["prlimit", "--nofile=224"], 0, 1),
+        (["prlimit", "--nofile=1024"], 0, 1),
         ([], 16, 16),
     ],
-    ids=["all cores", "one core", "the least open files", "the flag"],
+    ids=["all cores", "one core", "the least open files", "few open files", "the flag"],
 )
 def test_the_number_of_threads_follows_the_machine(new_node, receiver, prefix, flag, count):
     node = new_node(f"--sender-threads={flag}", prefix=prefix)
