@@ -46,6 +46,8 @@ def make_history(node, size):
         for _ in range(1 + int(lacking * 40)):
             ids += publish_percent(node, "orders", size)
         node.message(ids[-1])  # A read makes the store commit.
+        # An outdated measurement would make the history so large that its oldest part is removed.
+        wait_until(lambda: used_bytes(node) >= len(ids) * size, "the node has measured them")
     node.wait_backlog(1)
     return ids
 
