@@ -143,7 +143,7 @@ class Cluster:
 def standing_still(node):
     """The process is stopped, as on a machine that is frozen; its kernel goes
     on to take connections and to acknowledge what comes."""
-    node.process.send_signal(signal.SIGSTOP)
+    node.freeze()
     try:
         yield
     finally:

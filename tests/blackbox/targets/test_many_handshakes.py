@@ -47,7 +47,7 @@ def test_handshakes_that_are_answered_at_once_all_go_on(new_node, authority, req
         node.publisher(f"https://localhost:{receiver.port}/{number}")
     message = node.publish(0)["id"]
     wait_until(lambda: len(greeted) >= TARGETS, "all have begun")
-    node.process.send_signal(signal.SIGSTOP)
+    node.freeze()
     try:
         released.set()
         wait_until(lambda: len(answering) >= TARGETS, "all have answered")

@@ -236,7 +236,7 @@ def test_a_node_that_is_suspended_amid_handshakes_keeps_running(new_node, author
     publishers = [node.publisher(gate.url(number))["id"] for number in range(10)]
     node.publish_many(range(100 if pause == 1 else 5))
     for _ in range((STALL_SECONDS + 5) // pause):
-        node.process.send_signal(signal.SIGSTOP)
+        node.freeze()
         time.sleep(pause)
         node.process.send_signal(signal.SIGCONT)
         time.sleep(0.01)
