@@ -36,7 +36,7 @@ struct in_place {
 enum in_place_step {
     IN_PLACE_LOAD,   /* The copy fits as it is. */
     IN_PLACE_WAIT,   /* Keep everything until there is more space. */
-    IN_PLACE_LEAVE,  /* Mark the state, and ask to leave. */
+    IN_PLACE_LEAVE,  /* Mark the state as outdated, and ask to leave the cluster. */
     IN_PLACE_DELETE, /* Delete the state that was set aside, and load the copy. */
 };
 
@@ -46,8 +46,8 @@ enum in_place_step in_place_decide(const struct in_place *now);
 uint64_t in_place_needed_bytes(uint64_t snapshot_bytes);
 /* Returns whether the snapshot holds all entries of the old state. */
 bool in_place_covers(const struct in_place *now);
-/* Returns whether the outdated mark is for this state. A mark expires as soon as the log grows
- * again. */
+/* Returns whether `state` is still the state that was marked as outdated (`mark`). It no longer is
+ * once its log has grown. */
 bool in_place_is_marked(struct state_id state, struct state_id mark);
 
 #endif

@@ -12,7 +12,8 @@
 /* Starts the thread, which serves the API's addresses unless the work ends within a second. A
  * second call does nothing. */
 void long_start_begin(struct http_options options);
-/* Frees the addresses. Does nothing if no long start has begun. */
+/* Stops serving the API's addresses, so that the node can listen on them. Does nothing unless
+ * long_start_begin() was called. */
 void long_start_end(void);
 
 #endif

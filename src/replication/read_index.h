@@ -12,14 +12,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { READ_INDEX_INTERVAL_US = 5000 }; /* The least time between two questions. */
+/* The least time between two requests for the leader's applied index. */
+enum { READ_INDEX_INTERVAL_US = 5000 };
 
 struct read_index {
     bool is_asking;
-    uint64_t asked_us;    /* Time of the last question. */
-    uint64_t answered_us; /* Time of the last question that got an answer. */
-    uint64_t index;       /* The index in the last answer. */
-    uint64_t current_us;  /* Time of the last question whose answered index has been applied. */
+    uint64_t asked_us;    /* When the leader was last asked for its applied index. */
+    uint64_t answered_us; /* When the last request that the leader has answered was sent. */
+    uint64_t index;       /* The leader's applied index in its last answer. */
+    /* This node has applied everything that was acknowledged before this time. */
+    uint64_t current_us;
 };
 
 bool read_index_is_current(struct read_index *read, uint64_t since_us, uint64_t applied_index);

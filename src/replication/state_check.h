@@ -14,9 +14,9 @@ enum state_verdict {
     STATE_DISPUTED, /* The hashes differ, and none has a majority. */
 };
 
-/* Compares `own` with the marks of `count` other voters that run the same version as this node.
- * `voters` is the number of all voters, and `votes` says that this node is one of them. *ret_index
- * is the entry at which the hashes differ. */
+/* Compares this node's state hashes (`own`) with those of `count` other voters that run the same
+ * version. `voters` is the number of all voters, and `votes` says that this node is one of them.
+ * *ret_index is set to the log index at which the hashes differ. */
 enum state_verdict state_check(const struct state_marks *own, bool votes,
                                const struct state_marks *const *others, uint32_t count,
                                uint32_t voters, uint64_t *ret_index);

@@ -12,7 +12,8 @@
 
 struct pull_target;
 
-/* These work like `wake` and `answer` of struct pull_events. */
+/* A pull_wake is called when the demand for a publisher's requests has changed, and returns whether
+ * the publisher has messages to send. A pull_done is called to answer a poll. */
 typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
 typedef void (*pull_done)(void *context, struct pull_answer *answer);
 
@@ -34,16 +35,17 @@ void pull_target_cancel(struct pull_target *target, uint32_t publisher_id);
 
 /* ---- The API ---- */
 
-/* Takes the poll's results, marks the stale ones, and opens the poll. Errors: those of
- * pull_queue_poll(). */
+/* Reports the delivery results that the poll carries, and then opens the poll. A result that
+ * matches no fetched request gets `is_stale` set. Errors: those of pull_queue_poll(). */
 int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, uint64_t ticket);
 /* Fetches the requests of an answer, and writes them as the elements of a list. */
 void pull_target_write(struct pull_target *target, struct pull_answer *answer,
                        struct json_writer *json);
-/* Ends all polls, like pull_queue_stop(). */
+/* Ends all polls, and lets no poll wait from now on. */
 void pull_target_stop(struct pull_target *target);
 
-/* Returns the result of pull_queue_absent_ms() as a wall-clock time. */
+/* Returns the wall-clock time since which nobody has polled for the publisher's requests, or 0 if
+ * its receiver does not count as absent. */
 uint64_t pull_target_absent_ms(struct pull_target *target, uint32_t publisher_id);
 const struct pull_queue *pull_target_queue(const struct pull_target *target);
 

@@ -15,7 +15,8 @@
 struct permit_issuer;
 
 struct permit {
-    /* The issuer; take a reference to keep it. NULL: the request is a test. */
+    /* The issuer of this permit, or NULL if the request is a test. Call permit_issuer_ref() to keep
+     * the pointer. */
     struct permit_issuer *issuer;
     uint32_t generation; /* The number of revocations before this permit. */
     uint64_t dispatched_ms;
@@ -37,7 +38,7 @@ void permit_issuer_close(struct permit_issuer *issuer);
 bool permit_issuer_is_closed(const struct permit_issuer *issuer);
 /* Holds all of the issuer's requests back until this time. It replaces any earlier hold. */
 void permit_issuer_hold(struct permit_issuer *issuer, uint64_t until_ms);
-/* Sets the rate limit at which requests go out, as bucket_limit() does. */
+/* Limits the issuer's requests to `rate` a second; 0: no limit. */
 void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t now_ms);
 /* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);

@@ -11,11 +11,12 @@
  *      |    no refusal |                       |
  *      `---------------'-----------------------' no trust is left: a *rest* of some minutes
  *
- * The rate is a base, plus a part that doubles each second. That part is negligible during the
- * *hold*, grows during the *ramp*, and equals the base at the *knee*. So throttling ends soon after
- * its cause does. A real limit causes refusals on the ramp, while refusals that do not depend on
- * the load also come during the hold. In each state, the gap between requests doubles while the
- * target accepts almost nothing.
+ * The rate is a base, plus an extra part that doubles each second. The extra part is negligible at
+ * first (the *hold*), then grows noticeably (the *ramp*), and equals the base at the *knee*. So
+ * throttling ends soon after its cause does. A real limit causes refusals only on the ramp.
+ * Refusals during the hold suggest that the load is not their cause, and lower the *trust* that
+ * pacing helps. In each state, the gap between requests doubles while the target accepts almost
+ * nothing.
  *
  * Times are milliseconds. Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_PACE_H
@@ -26,19 +27,22 @@
 
 /* A zero-initialised pace does not limit requests. */
 struct pace {
-    double base;   /* The base rate in requests a second; 0: no limit. */
-    double proven; /* The rate that runs have proved. A base above it is a guess. */
-    /* The assumed burst size of the target's rate limit, in requests. It grows with each wrong
-     * guess. */
+    double base; /* The base rate in requests a second; 0: no limit. */
+    /* The rate that the target has been measured to accept between two refusals. A `base` above it
+     * is a guess. */
+    double proven;
+    /* How many requests the target's rate limiter is assumed to accept in a burst. It grows
+     * whenever a guessed rate turns out to be too high. */
     double burst;
     /* A score of the evidence that our load causes the refusals. Below 0, pacing stops. */
     double trust;
-    /* When the ramp has doubled the base rate. While the base is 0: when the rest ends. */
+    /* When the rising rate reaches twice `base`. While `base` is 0, this is instead the time from
+     * which pacing may begin again. */
     double knee_ms;
     double wait_ms;      /* The gap between requests while the target refuses nearly all of them. */
     double next_ms;      /* When the next request may be sent. */
     uint64_t refused_ms; /* When the pace last reacted to a refusal. */
-    uint64_t run_ms;     /* When the current run began. */
+    uint64_t run_ms;     /* When the current run (the time between two refusals) began. */
     /* The number of the run's first request, raised by one for each request that the target did not
      * accept. So `sent - first` counts the accepted requests. */
     uint32_t first;
@@ -74,15 +78,15 @@ uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms);
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
-/* Notes refusals that give no new information about the rate, so that they do not count as accepted
- * requests. */
+/* Notes `count` refusals that say nothing about the rate. They do not change the pace, but are no
+ * longer counted as accepted requests. */
 void pace_overlook(struct pace *pace, uint32_t count);
 /* Notes a request that never went out, as when a Retry-After came while it was connecting.
  * Otherwise it would count as a request that the target accepted. */
 void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
-/* Returns the `rate` for window_refused(): a limit on concurrent requests is a plausible cause of
- * this refusal only if it allows this many requests a second. Returns 0 if the rate is not
- * known. */
+/* Returns how many requests a second the target is taken to accept, or 0 if that is not known.
+ * window_refused() uses it to test whether a limit on concurrent requests can explain this refusal:
+ * such a limit must allow at least this rate. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Forgets all that was measured, so that requests are not paced. */
 void pace_forget(struct pace *pace);

@@ -21,7 +21,7 @@ enum {
     LINGER_MS = 52 * 1000, /* The longest lingering. Many load balancers close after 60 s. */
     /* The interval of TCP keep-alives, which show that the path still works. */
     LINGER_PROBE_SECONDS = 5,
-    /* The wait for a new connection after which the server may be out of connection slots. */
+    /* If a new connection takes longer than this, the server may be out of connection slots. */
     LINGER_CONNECT_MS = 1500,
     /* A server that has accepted another connection within this time is only busy, and not out of
      * slots. */
@@ -32,7 +32,7 @@ enum {
 /* What is known about one host and port. Zero it first; its members are private. */
 struct lingering {
     uint64_t mark_ms;
-    uint64_t from_ms; /* The time before which a connection that became idle does not linger. */
+    uint64_t from_ms; /* Connections that became idle before this time do not linger. */
 };
 
 /* Returns whether an idle connection may stay open. */
