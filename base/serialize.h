@@ -35,13 +35,15 @@ struct serializer {
     struct encoder *out;
     size_t size;         /* The measured bytes. */
     struct arena *arena; /* Holds the arrays that are read. */
-    /* The reason why reading has failed; 0 after a failure: the input is malformed. */
+    /* The error with which reading has failed. If reading has failed and this is 0, the input is
+     * malformed. */
     int error;
 };
 
-/* Returns 0, or the first fault. */
+/* Returns the first error that reading has met, or 0. */
 int serializer_result(const struct serializer *s);
-/* Returns the first fault like serializer_result(), or ERR_CORRUPT if input is left over. */
+/* Ends the reading. Returns the first error that it has met, ERR_CORRUPT if input is left over, or
+ * 0. */
 int serializer_end(const struct serializer *s);
 
 /* ---- Checks, which apply only to reading ---- */
@@ -171,9 +173,9 @@ void serialize_fixed(struct serializer *s, void *array, size_t size);
 /* Serializes the number of items in an array as one byte. More than `capacity` is malformed, and is
  * read as 0. */
 void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
-/* Returns the `count` items that the caller is to describe next: `items` when writing, and zeroed
- * ones in the arena when reading. Returns NULL if the input is too short for items of at least
- * `encoded_min` bytes each, or after any other fault. */
+/* Returns the array whose `count` items the caller serializes next. When writing, that is `items`;
+ * when reading, it is a zeroed array in the arena. Returns NULL if reading has already failed, or
+ * if the input is too short for `count` items of at least `encoded_min` bytes each. */
 void *serialize_items(struct serializer *s, const void *items, uint32_t count, size_t item_size,
                       size_t encoded_min);
 /* Serializes `count` numbers, but not the count itself. An array that was read is never NULL. */
@@ -181,7 +183,7 @@ void serialize_u64_array(struct serializer *s, const uint64_t **numbers, uint32_
 
 /* ---- Functions that are made from a description ---- */
 
-/* Passes a constant record to its description, for writing or measuring. */
+/* Casts away `const`, so that a constant record can be written or measured. */
 static inline void *serialize_const(const void *record)
 {
     return (void *)(uintptr_t)record;
@@ -194,8 +196,8 @@ static inline void *serialize_const(const void *record)
         describe(&(struct serializer){.out = out}, serialize_const(record));                       \
     }
 
-/* Defines a function that reads a record which fills `content`. It leaves *ret_record untouched on
- * failure. */
+/* Defines a function that reads a record, which must take up all of `content`. It leaves
+ * *ret_record untouched on failure. */
 #define DEFINE_DECODER(name, type, describe)                                                       \
     int name(struct slice content, typeof(type) *ret_record)                                       \
     {                                                                                              \

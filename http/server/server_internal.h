@@ -22,8 +22,8 @@
 #include "http/server/traffic.h"
 
 enum {
-    /* Requests that are still read beyond the limit, like the connections of
-     * BOUND_SPARE_CONNECTIONS. */
+    /* Extra requests that are accepted beyond `requests_max`, so that health probes and requests
+     * for metrics are still answered. */
     SPARE_REQUESTS = 1024,
     /* The most forwarded requests in progress. */
     FORWARDED_MAX = 4096,
@@ -95,8 +95,8 @@ void dispatch_readmit(struct request *request);
 void request_begin(struct request *request, struct slice method, struct slice target);
 /* Invalidates the request's ticket, if it has one. */
 void request_end_wait(struct request *request);
-/* Ends the request's wait, and calls its finish() if the result is a success. Otherwise returns
- * false, and the result has the code to answer with. */
+/* Ends the request's wait for the backend. If the result is a success, calls the request's
+ * finish(). Otherwise returns false, and the caller answers with the result's code. */
 bool request_finish_with(struct request *request, struct backend_result *result);
 /* Answers a waiting request whose result will not come. */
 void request_give_up(struct request *request);

@@ -63,7 +63,7 @@ int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id, struct slic
 /* Describes which member is missing, and why. Returns false if none is. */
 bool bootstrap_describe_wait(const struct bootstrap *bootstrap, struct error *ret);
 
-/* Returns whether the message's sender still waits, and so needs an answer. */
+/* Returns whether the message's sender has no log yet, and so needs an answer. */
 bool bootstrap_sender_waits(struct slice message);
 
 #endif

@@ -20,7 +20,8 @@ enum member_state {
     MEMBER_REMOVED, /* The node waits for an invitation. */
     /* The node has a cluster of its own, but --initial-cluster names other nodes. It opens its log
      * once it has reached them all and found them empty, because otherwise two clusters could serve
-     * side by side. A restored or recovered node waits here by the rule of cluster_rivals.c. */
+     * side by side. A restored or recovered node also waits in this state, as long as a listed node
+     * has a rival cluster (cluster_rivals.c). */
     MEMBER_GROWING,
     /* States in which the node has a log: */
     MEMBER_ACTIVE,

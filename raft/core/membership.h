@@ -36,8 +36,8 @@ struct membership {
     uint64_t since_ms; /* When this node became leader. */
     uint64_t asked_ms; /* When the change was asked for. */
     uint32_t election_timeout_ms;
-    /* The index of the log's base. A member below it needs a snapshot before it can commit
-     * anything. */
+    /* The index just before the log's oldest entry. A member whose log ends below it needs a
+     * snapshot before it can help to commit anything. */
     uint64_t base_index;
 };
 

@@ -45,7 +45,8 @@ enum {
     /* The space left free after every entry, so that a MARK always fits. */
     SEGMENT_MARK_ROOM = RECORD_HEADER,
     SEGMENT_BYTES_MIN = 4 * SEGMENT_BLOCK,
-    /* The longest payload that is repaired. Configurations are shorter, and the search is quick. */
+    /* The longest payload in which segment_repair() searches for a wrong byte. That covers every
+     * Raft configuration, and keeps the search quick. */
     SEGMENT_REPAIR_BYTES = 1024,
 };
 

@@ -50,11 +50,12 @@ struct writer_waiter {
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
-/* Returns whether the disk has the space for one more entry of this size. If not, the store is
- * committed and measured, and `wake` is called. Thread: the producer's. */
+/* Returns whether the disk has space for one more entry of this size. If not, the writer commits,
+ * measures the free space again, and calls `wake`. Thread: the producer's. */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
-/* Returns whether writer_admits() refused the last entry although all earlier ones were measured,
- * so that only more space helps. Thread: the producer's. */
+/* Returns whether space is really lacking: writer_admits() has refused the last entry, although the
+ * latest measurement covers all earlier entries. Waiting for a commit will then not help. Thread:
+ * the producer's. */
 bool writer_lacks_space(const struct writer *writer);
 /* Tells the writer whether space is short. If it is, no commit waits longer than BOUND_COMMIT_MS,
  * because only a commit frees pages and segments of the log. Any thread. */
@@ -75,8 +76,9 @@ void writer_take_done(struct writer *writer, struct queue_items *to);
  * fails, and the reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
-/* Returns whether a new view has everything that was applied at least BOUND_LOCAL_READ_AGE_MS
- * before `asked_ms`. If not, a commit follows. Any thread. */
+/* Returns whether a read that begins now is fresh enough, which means that it sees all entries
+ * applied BOUND_LOCAL_READ_AGE_MS or more before `asked_ms`. If not, the writer commits soon. Any
+ * thread. */
 bool writer_refresh(struct writer *writer, uint64_t asked_ms);
 
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
@@ -98,14 +100,17 @@ struct writer_statistics {
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */
     struct state_hash state_hash; /* The state hash at the end of the last round. */
-    struct state_marks marks;     /* The state marks at the end of the last round. */
+    /* The state hashes at recent fixed log indexes, which members compare, as of the end of the
+     * last round. */
+    struct state_marks marks;
 };
 /* Returns the writer's statistics. Any thread. */
 struct writer_statistics writer_statistics(struct writer *writer);
 /* Counts a backup or snapshot that begins (1) or ends (-1). Thread: any. */
 void writer_count_copy(struct writer *writer, int change);
-/* Returns the traffic of each publisher and topic between the two previous calls, or NULL. The
- * caller frees it. Thread: any. */
+/* Returns the latest measurement of each publisher's and topic's traffic, or NULL, and asks the
+ * writer for the next one. So the result covers the time between the two previous calls. The caller
+ * frees it. Thread: any. */
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
 uint64_t writer_durable_index(const struct writer *writer); /* Any thread. */
 

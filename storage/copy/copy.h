@@ -25,7 +25,7 @@ struct copy_head {
     uint32_t level; /* The feature level (feature_level.h). */
     uint64_t created_ms;
     uint64_t bytes;      /* The estimated size of the rest of the copy. */
-    struct slice origin; /* The `origin` of copy_send(). */
+    struct slice origin; /* Opaque bytes that the sender passed to copy_send(). */
 };
 
 enum { COPY_ORIGIN_MAX = 64 * 1024 };
@@ -39,8 +39,8 @@ typedef int (*copy_write)(void *context, struct slice bytes, struct error *error
 int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
               void *context, struct error *error);
 
-/* Sends a backup, like copy_send(). It also decodes every message as a check, which a receiver
- * cannot do in a stream. */
+/* Sends a backup, like copy_send(). It also checks that every message can be decoded, because the
+ * receiver cannot check that while it streams. */
 int copy_send_backup(struct view *view, uint64_t created_ms, struct backup_options options,
                      copy_write write, void *context, struct error *error);
 

@@ -20,7 +20,8 @@ struct damage {
     atomic_bool claimed; /* A thread has begun to write `first`. */
     atomic_bool found;   /* `first` is completely written. */
     struct error first;
-    /* A repair is urgent: some of the damage is repairable, and affects more than messages. */
+    /* A repair is urgent, because some damage lies outside the messages themselves, in a place that
+     * can be repaired. */
     atomic_bool urgent;
     atomic_bool in_pages;  /* LMDB's own bytes are damaged, and may hide sound records. */
     atomic_bool last_copy; /* No other member has this state. */

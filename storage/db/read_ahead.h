@@ -24,7 +24,8 @@ bool read_ahead_is_cold(void);
 /* Returns how often this thread has waited for a page that was not requested in advance. The count
  * lags by a few. */
 uint64_t read_ahead_waits(void);
-/* Requests the leaf of a key, so that several lookups wait for the disk together. */
+/* Asks the kernel to start reading the leaf page of this key, so that the reads of several lookups
+ * overlap. */
 void read_ahead_key(const struct transaction *transaction, enum database database,
                     struct slice key);
 

@@ -17,7 +17,8 @@ struct repair {
     void *step; /* The current step's own state. */
 };
 
-/* Reports a loss to the user. `subject` is a printf format that names what was lost. */
+/* Reports a loss to the user, as the line "subject: sentence". `subject` is a printf format that
+ * names what was lost. */
 void repair_tell(struct repair *repair, const char *sentence, const char *subject, ...)
     __attribute__((format(printf, 3, 4)));
 /* Calls `visit` with a copy of each record, so that `visit` may write to the store. */
@@ -27,7 +28,7 @@ bool repair_has(struct repair *repair, enum database database, struct key key);
 /* Writes the record, unless the key exists. */
 int repair_add(struct repair *repair, enum database database, struct key key, struct slice content);
 
-/* The progress of a publisher whose own was lost. Its `next` is 0. */
+/* The stand-in for a publisher's progress record that was lost. Its `next` is 0. */
 extern const struct progress repair_lost_progress;
 
 /* Repairs topics, publishers and tokens. Call it before machine_load(). */
@@ -41,7 +42,7 @@ int repair_tell_messages(struct repair *repair);
 /* Repairs the indexes of deliveries and the counters of publishers. Call it last. */
 int repair_deliveries(struct repair *repair);
 
-/* Copies the sound records to the new store that the steps work on. */
+/* Copies the undamaged records to a new store, on which the other steps then work. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
 /* Corrects wrong bits in the open store, as the alternative to repair_copy(). Errors: ERR_CORRUPT
  * if there is other damage. */

@@ -24,7 +24,8 @@ struct message_query {
     uint32_t reach_count;
     uint32_t topic_id;
     uint32_t publisher_id;
-    /* The states of which a delivery must have one, as bits 1 << enum delivery_state; 0: any. */
+    /* The delivery states to find, with the bit 1 << state for each; 0: any. A message matches if
+     * one of its deliveries has such a state. */
     uint32_t states;
     /* The condition on the last failure of the matching delivery. */
     struct failure_filter failure;
@@ -32,8 +33,11 @@ struct message_query {
     const struct search_term *terms;
     uint32_t term_count; /* At most BOUND_SEARCH_TERMS. */
     struct slice text;   /* Substring of the payload. */
-    struct slice site;   /* The site, as for provenance_has_site(). */
-    /* The id space of an origin id. It and `origin_id` are for provenance_has_id(). */
+    /* The name of a site that the message has come through, or several such names in a row, with
+     * "/" between them. */
+    struct slice site;
+    /* The two halves of the id to find: the message's origin id, or its public id in the cluster
+     * where it was published (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
@@ -44,8 +48,8 @@ struct message_query {
     bool oldest_first;
     struct search_cursor cursor; /* `next` of the previous page. */
     uint32_t limit;
-    /* The most matching deliveries that a message comes with, if its topic has more publishers than
-     * that; 0: all. */
+    /* The most deliveries that are returned with a message; 0: all. If the topic has more
+     * publishers than this, only deliveries that match are returned. */
     uint32_t deliveries_max;
     /* The budgets of a page; 0 or NULL: unlimited. At least one message is examined. */
     uint32_t looks_max; /* The most messages and rows to examine. */
@@ -62,7 +66,7 @@ struct message_page {
     struct message_view *messages;
     uint32_t count;
     struct search_cursor next; /* The cursor of the next page. Its id is 0 if there is none. */
-    bool cut;                  /* The budget ended the page. */
+    bool cut;                  /* The page ended early, because its budget was used up. */
     /* The time that the search has reached: all newer messages were examined, or all older ones
      * with oldest_first. A search by processed time gives a processed time. 0: everything was
      * examined. */

@@ -1,25 +1,27 @@
-/* packing.h - keeps account of blocks (run.h).
+/* packing.h - keeps track of blocks, the runs whose payloads are compressed (run.h).
  *
  *     pack   "state"    how far packing has come, and the sizes of all blocks: struct packing_row
  *     thin   first id   - (the block waits to be packed again)
  *
- * A removed message stays in its block's frame. A block is *thin* once a quarter of its bytes is
- * removed, or an erasure has unpacked it. A repair derives both tables from the blocks, so damage
- * to them stops no write. Thread: the transaction's. */
+ * A removed message stays in its block's compressed bytes. A block is *thin* once a quarter of its
+ * bytes is removed, or an erasure has left it uncompressed. A repair derives both tables from the
+ * blocks, so damage to the tables never makes a write fail. Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_PACKING_H
 #define POSTOFFICE_STORAGE_PACKING_H
 
 #include "storage/db/record.h"
 #include "storage/db/run.h"
 
-/* What one run adds to the tables. It is zeroed if the run is not a block, or does not exist. */
+/* What one run contributes to the totals in `pack`, and whether it is listed in `thin`. It is
+ * zeroed if the run is not a block, or does not exist. */
 struct block_account {
     uint64_t message_bytes;
     uint64_t block_bytes;
     bool thin;
 };
 
-/* Returns what a run adds to the tables. `left` is the size of its remaining records. */
+/* Returns what a run contributes to `pack` and `thin`. `left` is the size of its records that have
+ * not been removed. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
 /* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
@@ -28,7 +30,8 @@ int packing_put(struct transaction *transaction, const struct packing_row *row,
                 struct error *error);
 /* Notes that packing has come at least as far as this id. */
 int packing_advance(struct transaction *transaction, uint64_t next_id, struct error *error);
-/* Notes the change of the run with this first id. */
+/* Updates `pack` and `thin` after the run with this first id has changed from `before` to
+ * `after`. */
 int packing_account(struct transaction *transaction, uint64_t first_id, struct block_account before,
                     struct block_account after, struct error *error);
 

@@ -20,8 +20,8 @@ struct tombstone {
     uint64_t id;
     uint64_t hash;
 };
-/* Returns the tombstone of a message that has, or had, this id here. It stays the same when the
- * message passes through links. */
+/* Returns the tombstone for a message whose id in this cluster is, or was, `id`. A message that
+ * comes back over links gives the same tombstone. */
 struct tombstone tombstone_of(uint64_t id, const struct message *message);
 
 /* Adds tombstones. That is fastest if they are sorted by id. Overwrites `scratch`. */

@@ -30,7 +30,8 @@ struct link {
     size_t count;
     size_t capacity;
     struct request *filling;
-    /* What the centre has stored, by publisher and position: a bit for each replay, from 0. */
+    /* What the centre has stored, by publisher and position. Bit 0 stands for the original
+     * delivery, and bit n for the replay with id n. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     uint64_t last[PUBLISHERS_MAX + 1]; /* The highest position that came in order. */
     /* For each position, the `index` of the last request that delivered it. */
@@ -46,7 +47,8 @@ void link_carry(struct link *link, struct request *request, uint64_t ms);
 void link_run_both(struct link *link, uint64_t ms);
 void link_settle_both(struct link *link);
 
-/* Makes a settled centre lose messages, and checks what the site sends it. */
+/* Makes the centre lose messages once it has come to rest, and checks what the site then sends
+ * it. */
 void link_lose(struct link *link);
 
 #endif
