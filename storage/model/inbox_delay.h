@@ -29,7 +29,8 @@ static inline uint64_t inbox_delay_soonest_ms(uint64_t start_ms)
     return start_ms + 1;
 }
 
-/* Returns the latest due time of any webhook that has arrived under these options. */
+/* Returns a time by which all webhooks that the inbox has accepted so far are due. `log_ms` is the
+ * current time of the log's clock. */
 uint64_t inbox_delay_latest_ms(const struct inbox_options *inbox, uint64_t log_ms);
 
 static inline bool inbox_delay_shrinks(const struct inbox_options *stored,

@@ -36,8 +36,9 @@ struct message_query {
     /* The name of a site that the message has come through, or several such names in a row, with
      * "/" between them. */
     struct slice site;
-    /* The two halves of the id to find: the message's origin id, or its public id in the cluster
-     * where it was published (provenance.h). */
+    /* The id of a message that has arrived over a link, split into its id space and its number.
+     * Both its origin id and its public id in the cluster where it was published match
+     * (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
