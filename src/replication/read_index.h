@@ -20,7 +20,8 @@ struct read_index {
     uint64_t asked_us;    /* When the leader was last asked for its applied index. */
     uint64_t answered_us; /* When the last request that the leader has answered was sent. */
     uint64_t index;       /* The leader's applied index in its last answer. */
-    /* This node has applied everything that was acknowledged before this time. */
+    /* This node has applied every write that the cluster acknowledged to a client before this
+     * time. */
     uint64_t current_us;
 };
 

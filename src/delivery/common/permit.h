@@ -15,10 +15,12 @@
 struct permit_issuer;
 
 struct permit {
-    /* The issuer of this permit, or NULL if the request is a test. Call permit_issuer_ref() to keep
-     * the pointer. */
+    /* The issuer of this permit, or NULL if the request is a user's test of the target. Call
+     * permit_issuer_ref() to keep the pointer. */
     struct permit_issuer *issuer;
-    uint32_t generation; /* The number of revocations before this permit. */
+    /* How often the issuer had revoked its permits when it issued this one. The permit is invalid
+     * once the issuer's count differs. */
+    uint32_t generation;
     uint64_t dispatched_ms;
     uint64_t until_ms;
 };
@@ -38,7 +40,7 @@ void permit_issuer_close(struct permit_issuer *issuer);
 bool permit_issuer_is_closed(const struct permit_issuer *issuer);
 /* Holds all of the issuer's requests back until this time. It replaces any earlier hold. */
 void permit_issuer_hold(struct permit_issuer *issuer, uint64_t until_ms);
-/* Limits the issuer's requests to `rate` a second; 0: no limit. */
+/* Limits the issuer's requests to `rate` a minute; 0: no limit. */
 void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t now_ms);
 /* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);
@@ -51,9 +53,9 @@ bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
  * empty. */
 bool permit_take_token(const struct permit *permit, uint64_t now_ms);
 
-/* Suspends all permits of the issuer while a response with Retry-After is on its way to the loop,
- * because only the loop knows whether that response holds the publisher back. Resume the permits
- * once the response has been reported. */
+/* Makes all permits of the issuer invalid until permit_issuer_resume(). Call it when a response has
+ * a Retry-After, and resume once the loop has been told of that response. Only the loop can decide
+ * whether it holds the whole publisher back. */
 void permit_issuer_suspend(struct permit_issuer *issuer);
 void permit_issuer_resume(struct permit_issuer *issuer);
 

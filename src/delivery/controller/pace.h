@@ -11,12 +11,15 @@
  *      |    no refusal |                       |
  *      `---------------'-----------------------' no trust is left: a *rest* of some minutes
  *
- * The rate is a base, plus an extra part that doubles each second. The extra part is negligible at
- * first (the *hold*), then grows noticeably (the *ramp*), and equals the base at the *knee*. So
- * throttling ends soon after its cause does. A real limit causes refusals only on the ramp.
- * Refusals during the hold suggest that the load is not their cause, and lower the *trust* that
- * pacing helps. In each state, the gap between requests doubles while the target accepts almost
- * nothing.
+ * The allowed rate is a base, plus an extra part that doubles each second, so that throttling ends
+ * soon after its cause does. The extra part is negligible at first (the *hold*), then grows
+ * noticeably (the *ramp*), and equals the base at the *knee*. In the state FREE, the rate is not
+ * limited.
+ *
+ * A real rate limit causes refusals only on the ramp. Refusals during the hold suggest that the
+ * load is not their cause, and lower the *trust* that pacing helps.
+ *
+ * In each state, the gap between requests keeps doubling while the target accepts almost nothing.
  *
  * Times are milliseconds. Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_PACE_H
@@ -28,16 +31,17 @@
 /* A zero-initialised pace does not limit requests. */
 struct pace {
     double base; /* The base rate in requests a second; 0: no limit. */
-    /* The rate that the target has been measured to accept between two refusals. A `base` above it
-     * is a guess. */
+    /* The requests a second that the target has been measured to accept between two refusals. If
+     * `base` is higher, then `base` is a guess. */
     double proven;
     /* How many requests the target's rate limiter is assumed to accept in a burst. It grows
      * whenever a guessed rate turns out to be too high. */
     double burst;
-    /* A score of the evidence that our load causes the refusals. Below 0, pacing stops. */
+    /* A score for the evidence that the publisher's request rate causes the refusals. When it
+     * falls below 0, pacing stops. */
     double trust;
-    /* When the rising rate reaches twice `base`. While `base` is 0, this is instead the time from
-     * which pacing may begin again. */
+    /* The allowed rate rises with time; this is when it reaches twice `base`. While `base` is 0,
+     * this is instead the time from which pacing may begin again. */
     double knee_ms;
     double wait_ms;      /* The gap between requests while the target refuses nearly all of them. */
     double next_ms;      /* When the next request may be sent. */
@@ -53,10 +57,11 @@ struct pace {
 struct paced_request {
     uint32_t number; /* The request's number from pace_sent(). */
     uint64_t sent_ms;
-    uint32_t ahead;  /* Messages of other requests in flight when this one was sent. */
-    uint32_t others; /* Messages of other requests in flight when this one ended. */
+    uint32_t ahead;  /* How many other messages were in flight when this request was sent. */
+    uint32_t others; /* How many other messages were in flight when this request ended. */
     uint32_t older;  /* How many of `others` were sent earlier; set only for a refusal. */
-    bool is_full;    /* Most of the window was in use. */
+    /* When the request was sent, more than half of the allowed number of messages were open. */
+    bool is_full;
     uint32_t duration_ms;
     uint32_t pause_ms; /* The response's Retry-After; 0: none. */
 };
@@ -84,9 +89,9 @@ void pace_overlook(struct pace *pace, uint32_t count);
 /* Notes a request that never went out, as when a Retry-After came while it was connecting.
  * Otherwise it would count as a request that the target accepted. */
 void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
-/* Returns how many requests a second the target is taken to accept, or 0 if that is not known.
- * window_refused() uses it to test whether a limit on concurrent requests can explain this refusal:
- * such a limit must allow at least this rate. */
+/* Returns the requests a second that the target is assumed to accept; 0: not known.
+ * window_refused() blames the refusal of `request` on a limit of concurrent requests only if that
+ * limit would allow at least this rate. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Forgets all that was measured, so that requests are not paced. */
 void pace_forget(struct pace *pace);

@@ -1,14 +1,17 @@
-/* leadership_internal.h - the state shared by leadership.c (the takeover, and the ports to the rest
- * of the node) and leadership_apply.c (applied commands). */
+/* leadership_internal.h - the state shared by two files. leadership.c starts delivery on a new
+ * leader, and connects it to the rest of the node. leadership_apply.c reacts to applied
+ * commands. */
 #ifndef POSTOFFICE_DELIVERY_LEADERSHIP_INTERNAL_H
 #define POSTOFFICE_DELIVERY_LEADERSHIP_INTERNAL_H
 
 #include "leadership.h"
 
 enum phase {
-    PHASE_IDLE,     /* Not the leader. */
-    PHASE_TAKEOVER, /* The takeover was proposed. */
-    PHASE_LOADING,  /* The pipelines are being read. */
+    PHASE_IDLE, /* This node is not the leader. */
+    /* This node has proposed the TAKEOVER command, which marks the last leader's open deliveries as
+     * possibly sent. */
+    PHASE_TAKEOVER,
+    PHASE_LOADING, /* The state of each publisher is being read from the store. */
     PHASE_RUNNING,
 };
 
@@ -18,14 +21,17 @@ struct leadership {
     const struct catalog *catalog;
     enum phase phase;
     uint32_t epoch;
-    struct scheduler *scheduler;        /* The scheduler, which exists from PHASE_LOADING on. */
-    struct scheduler_statistics before; /* The summed statistics of earlier schedulers. */
-    /* Time of the last retry, discard or replay during PHASE_LOADING; 0: none. */
+    struct scheduler *scheduler; /* The scheduler, which exists from PHASE_LOADING on. */
+    /* The summed statistics of the schedulers from this node's earlier times as the leader. */
+    struct scheduler_statistics before;
+    /* When a user last retried, discarded or replayed messages during PHASE_LOADING; 0: none
+     * has. */
     uint64_t decided_ms;
     struct restrictions restrictions;
 };
 
-/* Adds a publisher that was created too late to be in the pages read during PHASE_LOADING. */
+/* Adds a new publisher to the scheduler, from the catalog. It is for publishers that were created
+ * too late to be read from the store during PHASE_LOADING. */
 void leadership_add_new(struct leadership *leadership, const struct catalog_publisher *known);
 
 #endif
