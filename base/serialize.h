@@ -29,11 +29,12 @@
 
 struct arena;
 
-/* Set `in` to read, `out` to write, or neither to measure. */
+/* The state of one pass over a record. Set `in` to read the record, `out` to write it, or neither
+ * to measure its size. */
 struct serializer {
     struct decoder *in;
     struct encoder *out;
-    size_t size;         /* The measured bytes. */
+    size_t size;         /* When measuring, the encoded size of the fields so far, in bytes. */
     struct arena *arena; /* Holds the arrays that are read. */
     /* The error with which reading has failed. If reading has failed and this is 0, the input is
      * malformed. */

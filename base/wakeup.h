@@ -18,7 +18,8 @@ struct wakeup {
     void (*woken)(void *context);
 };
 
-/* Returns 0, or an error of libuv. */
+/* Opens the wakeup, after which the loop calls woken() for wakeup_send(). Returns 0, or an error of
+ * libuv. */
 int wakeup_open(uv_loop_t *loop, struct wakeup *wakeup, void (*woken)(void *context),
                 void *context);
 /* Closes the wakeup. Other threads must have made their last call of wakeup_send(); calls from the

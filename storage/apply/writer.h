@@ -4,11 +4,13 @@
  *                              |
  *                        commit with sync on another thread
  *
- * A commit writes a dozen pages however little has changed. So messages and their deliveries are
- * not committed until a reader needs them, much has accumulated, or BOUND_COMMIT_MS has passed. If
- * there are only a few, they wait for BOUND_COMMIT_QUIET_MS. All other changes are committed at the
- * end of their *round*, BOUND_ROUND_MS after a change. At that point the writer also checks how
- * much has accumulated, and updates the statistics.
+ * The writer works in *rounds*. A round ends BOUND_ROUND_MS after a change. The writer then checks
+ * how much is uncommitted, updates the statistics, and commits if anything has changed besides
+ * messages and their deliveries.
+ *
+ * Messages and their deliveries wait longer, because a commit writes a dozen pages however little
+ * has changed. They are committed when a reader needs them, when many have accumulated, or after
+ * BOUND_COMMIT_MS. If there are only a few, that time is BOUND_COMMIT_QUIET_MS.
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for
@@ -24,19 +26,21 @@
 
 struct writer;
 
-/* An entry in flight through the writer. It must live until writer_take_done() returns it. */
+/* A log entry that has been handed to the writer. The item must live until writer_take_done()
+ * returns it. */
 struct writer_item {
     struct queue_item link;
     uint64_t index;
     struct slice entry;
     void *context; /* The caller's own pointer. */
-    /* The results, which the writer sets. The caller closes the arena. */
+    /* The results of the entry's commands, which the writer sets, and the arena that holds them.
+     * The caller closes the arena. */
     struct arena arena;
     struct command_result *results;
     uint32_t count;
 };
 
-/* A wait for a commit that covers `index`. */
+/* A reader's wait until the store has committed the log entry with this `index`. */
 struct writer_waiter {
     struct queue_item link;
     uint64_t index;
@@ -51,11 +55,11 @@ struct writer *writer_start(struct store *store, const char *directory, void (*w
                             void *context);
 
 /* Returns whether the disk has space for one more entry of this size. If not, the writer commits,
- * measures the free space again, and calls `wake`. Thread: the producer's. */
+ * measures the free space again, and calls `wake`. Thread: the one that calls writer_push(). */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
 /* Returns whether space is really lacking: writer_admits() has refused the last entry, although the
- * latest measurement covers all earlier entries. Waiting for a commit will then not help. Thread:
- * the producer's. */
+ * last measurement of free space covers all earlier entries. Waiting for a commit will then not
+ * help. Thread: the one that calls writer_push(). */
 bool writer_lacks_space(const struct writer *writer);
 /* Tells the writer whether space is short. If it is, no commit waits longer than BOUND_COMMIT_MS,
  * because only a commit frees pages and segments of the log. Any thread. */
@@ -87,7 +91,8 @@ int writer_failure(struct writer *writer, struct error *error);
 struct writer_statistics {
     uint64_t commits;
     uint64_t commit_us;
-    uint64_t applied_index; /* The last entry whose results were returned. */
+    /* The index of the last log entry whose results the writer has returned. */
+    uint64_t applied_index;
     uint64_t durable_index;
     struct store_space space;
     struct store_packing packing;
@@ -95,7 +100,7 @@ struct writer_statistics {
     uint64_t disk_total_bytes;
     /* The bytes that the store can still take before a commit fails. */
     uint64_t left_bytes;
-    /* The size of the applied entries that these figures do not cover yet. */
+    /* The size of the applied entries that the last measurement of space does not cover yet. */
     uint64_t unmeasured_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */
@@ -108,11 +113,12 @@ struct writer_statistics {
 struct writer_statistics writer_statistics(struct writer *writer);
 /* Counts a backup or snapshot that begins (1) or ends (-1). Thread: any. */
 void writer_count_copy(struct writer *writer, int change);
-/* Returns the latest measurement of each publisher's and topic's traffic, or NULL, and asks the
- * writer for the next one. So the result covers the time between the two previous calls. The caller
- * frees it. Thread: any. */
+/* Returns the latest measurement of each publisher's and topic's traffic, or NULL if there is no
+ * new one. The caller frees it. Each call also asks the writer for the next measurement, so a
+ * result covers the time between the two previous calls. Thread: any. */
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
-uint64_t writer_durable_index(const struct writer *writer); /* Any thread. */
+/* Returns the index of the last log entry that the store has committed and synced. Any thread. */
+uint64_t writer_durable_index(const struct writer *writer);
 
 /* Applies the queued entries, commits, and ends the thread. Results can still be taken afterwards.
  * Do not call it on the writer's thread. */

@@ -46,7 +46,8 @@ int copy_send_backup(struct view *view, uint64_t created_ms, struct backup_optio
 
 /* The report at the end of a copy that was made of a damaged store. */
 struct copy_salvage {
-    /* Records that could not be read; 0 if all damaged ones had been deleted. */
+    /* The number of records that could not be read. It is 0 if the damage has hit only records that
+     * were already deleted. */
     uint64_t unreadable;
     struct state_hash hash; /* The hash of the records sent, which replaces the header's. */
 };
@@ -72,8 +73,8 @@ const struct copy_head *copy_loader_head(const struct copy_loader *loader);
 /* Returns the salvage report if the stream has ended and was made of a damaged store; otherwise
  * NULL. */
 const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader);
-/* Checks that the records of an ended stream can be decoded, and that its sender could read them
- * all. Even after ERR_CORRUPT, a store can be made from the stream. */
+/* Checks that the records of an ended stream can be decoded, and that the sender could read all of
+ * its records. If not, it returns ERR_CORRUPT, but a store can still be made from the stream. */
 int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
 /* Returns the ids of the encryption keys that the records so far need. The result lives as long as
@@ -90,7 +91,7 @@ void copy_loader_free(struct copy_loader *loader);
 
 struct copy_progress {
     uint64_t bytes; /* The bytes taken so far. */
-    uint64_t about; /* The estimated total; 0: not known yet. */
+    uint64_t about; /* The estimated size of the whole stream in bytes; 0: not known yet. */
     uint64_t records;
 };
 struct copy_progress copy_loader_progress(const struct copy_loader *loader);

@@ -23,7 +23,8 @@ struct damage {
     /* A repair is urgent, because some damage lies outside the messages themselves, in a place that
      * can be repaired. */
     atomic_bool urgent;
-    atomic_bool in_pages;  /* LMDB's own bytes are damaged, and may hide sound records. */
+    /* LMDB's own structure of pages is damaged, so sound records may be out of reach. */
+    atomic_bool in_pages;
     atomic_bool last_copy; /* No other member has this state. */
 };
 

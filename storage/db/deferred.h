@@ -19,9 +19,15 @@ struct deferred {
 
 enum deferred_kind {
     DEFERRED_RECORD,
-    DEFERRED_OUTCOMES,  /* key: publisher's id; value: struct settled []. */
-    DEFERRED_POSITIONS, /* key: topic's id; value: struct log_pair []. */
-    DEFERRED_FORGETTING /* key: an idempotency key; value: the request's time and window. */
+    /* Successful deliveries. The key is the publisher's id, and the value is an array of struct
+     * settled. */
+    DEFERRED_OUTCOMES,
+    /* New positions of a topic. The key is the topic's id, and the value is an array of struct
+     * log_pair. */
+    DEFERRED_POSITIONS,
+    /* A call of idempotency_forget(). The key is an idempotency key. The value is the request's
+     * time, and the age at which keys expire. */
+    DEFERRED_FORGETTING
 };
 
 struct deferred_write {

@@ -1,10 +1,12 @@
 /* read_ahead.h - asks the kernel for the pages that a scan will need.
  *
- * The kernel's own read-ahead is off: it follows the file, in which the pages of all databases are
- * mixed, and it makes each lookup read up to megabytes. This module follows the B-tree. When a
- * thread reads neighbouring records of a database from the disk, the next leaves and values in that
- * direction are requested. A scan that skips many messages follows the file instead. All this is
- * only advice, and changes no result.
+ * The kernel's own read-ahead is off. It follows the order of the file, in which the pages of all
+ * databases are mixed, and it makes each lookup read up to megabytes.
+ *
+ * This module follows the B-tree instead. When a thread reads neighbouring records of a database
+ * from the disk, it requests the next leaves and values in that direction. Only for a scan that
+ * skips many messages does it follow the order of the file. All this is only advice to the kernel,
+ * and changes no result.
  *
  * Messages that lie more than 128 KiB apart cost a read each. A backup takes one read for each 20
  * to 50 KiB while the store is new, whatever the device's read-ahead. As retention replaces the
@@ -21,8 +23,8 @@ void read_ahead(const struct transaction *transaction, enum database database, s
 
 /* Returns whether this thread has lately read from the disk. */
 bool read_ahead_is_cold(void);
-/* Returns how often this thread has waited for a page that was not requested in advance. The count
- * lags by a few. */
+/* Returns how often this thread has waited for a page that was not requested in advance. The last
+ * few waits may not be counted yet. */
 uint64_t read_ahead_waits(void);
 /* Asks the kernel to start reading the leaf page of this key, so that the reads of several lookups
  * overlap. */

@@ -26,9 +26,10 @@ struct id_range {
     uint64_t space;
 };
 struct id_spaces {
-    uint32_t count; /* 0: not known yet. */
+    uint32_t count; /* The number of `ranges`; 0: the id space is not known yet. */
     struct id_range ranges[BOUND_ID_SPACES];
-    /* The first id that is hashed; 0: none is. It is stored in the global row. */
+    /* The id of the first message whose public id is hashed; 0: none is. It is stored in the global
+     * row. */
     uint64_t hashed_from;
 };
 
@@ -36,8 +37,8 @@ struct id_spaces {
 struct id_spaces id_spaces_one(uint64_t space);
 /* Returns the id space of a message; 0: not known yet. */
 uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id);
-/* Gives another id space to the messages from first_id on, and forgets the ranges below
- * `oldest_id`. Returns false if there are BOUND_ID_SPACES already. */
+/* Gives the id space `space` to the messages from `first_id` on. It forgets the id spaces that only
+ * messages below `oldest_id` had. Returns false if there are BOUND_ID_SPACES already. */
 bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space, uint64_t oldest_id);
 
 /* What a public id is made from. */

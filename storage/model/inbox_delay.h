@@ -5,8 +5,9 @@
  * while an earlier one is in it. Three rules ensure that:
  *
  * - The delay counts from the log's clock, which a new leader cannot set back.
- * - When the delay gets shorter, apply stores the last due time in `not_before_ms`. The leader
- *   proposes no webhook while that change is in flight.
+ * - When the delay gets shorter, apply stores the latest due time so far in the inbox's
+ *   `not_before_ms`. No later webhook with a key is due before that time. The leader proposes no
+ *   webhook while the change of the delay is in flight.
  * - From then on, a webhook without a delay still goes through the schedule while others are in it.
  *
  * Thread: any; plain data. */
@@ -15,11 +16,13 @@
 
 #include "model.h"
 
-/* Returns the time from which a delay counts, given the leader's clock and the log's. */
+/* Returns the time from which a webhook's delay counts. That is the later of the leader's clock
+ * (`own_ms`) and the log's clock, unless the log's clock has jumped far ahead. */
 uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
 
-/* Returns the webhook's `schedule_ms`; 0: it is not scheduled. `others_wait` says that the schedule
- * may still have a message that is due by inbox_delay_soonest_ms(). */
+/* Returns the time at which the webhook is due, for its `schedule_ms`; 0: it is not scheduled. Set
+ * `others_wait` if the topic may still have a scheduled message that is due by
+ * inbox_delay_soonest_ms(). */
 uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,
                             uint64_t start_ms, bool others_wait);
 

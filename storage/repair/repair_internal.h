@@ -35,7 +35,8 @@ extern const struct progress repair_lost_progress;
 int repair_owners(struct repair *repair);
 /* Repairs the indexes of messages and the counters of topics. Call it after machine_load(). */
 int repair_messages(struct repair *repair);
-/* Repairs the tables of blocks. Call it after repair_messages(). */
+/* Repairs `pack` and `thin`, the tables about compressed runs (packing.h). Call it after
+ * repair_messages(). */
 int repair_blocks(struct repair *repair);
 /* Reports which messages of the topics cannot be read. */
 int repair_tell_messages(struct repair *repair);

@@ -36,9 +36,9 @@ struct message_query {
     /* The name of a site that the message has come through, or several such names in a row, with
      * "/" between them. */
     struct slice site;
-    /* The id of a message that has arrived over a link, split into its id space and its number.
-     * Both its origin id and its public id in the cluster where it was published match
-     * (provenance.h). */
+    /* Finds a message that has arrived over a link by the id that it had in the cluster where it
+     * was published. These are the two halves of that id. It may be the message's public id there,
+     * or the origin id under which it was sent (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
@@ -52,7 +52,8 @@ struct message_query {
     /* The most deliveries that are returned with a message; 0: all. If the topic has more
      * publishers than this, only deliveries that match are returned. */
     uint32_t deliveries_max;
-    /* The budgets of a page; 0 or NULL: unlimited. At least one message is examined. */
+    /* The next members limit the work for one page of results; 0 or NULL: unlimited. At least one
+     * message is always examined. */
     uint32_t looks_max; /* The most messages and rows to examine. */
     /* Called every few messages; returns true to end the page. */
     bool (*spent)(void *context);
@@ -67,10 +68,11 @@ struct message_page {
     struct message_view *messages;
     uint32_t count;
     struct search_cursor next; /* The cursor of the next page. Its id is 0 if there is none. */
-    bool cut;                  /* The page ended early, because its budget was used up. */
-    /* The time that the search has reached: all newer messages were examined, or all older ones
-     * with oldest_first. A search by processed time gives a processed time. 0: everything was
-     * examined. */
+    /* The page has ended early, because of the query's `looks_max` or spent(). */
+    bool cut;
+    /* The time of arrival that the search has reached. All newer messages were examined, or all
+     * older ones with oldest_first. In a search by processed time, this is a processed time. 0: all
+     * messages were examined. */
     uint64_t searched_ms;
 };
 

@@ -20,22 +20,24 @@ struct block_account {
     bool thin;
 };
 
-/* Returns what a run contributes to `pack` and `thin`. `left` is the size of its records that have
- * not been removed. */
+/* Returns what a run contributes to the tables `pack` and `thin`. `left` is the size in bytes of
+ * its messages that have not been removed. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
 /* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
 int packing_get(struct transaction *transaction, struct packing_row *ret_row, struct error *error);
 int packing_put(struct transaction *transaction, const struct packing_row *row,
                 struct error *error);
-/* Notes that packing has come at least as far as this id. */
+/* Notes that all messages below `next_id` have been examined for packing. It never lowers the
+ * stored id. */
 int packing_advance(struct transaction *transaction, uint64_t next_id, struct error *error);
 /* Updates `pack` and `thin` after the run with this first id has changed from `before` to
  * `after`. */
 int packing_account(struct transaction *transaction, uint64_t first_id, struct block_account before,
                     struct block_account after, struct error *error);
 
-/* Finds the first thin block at or after the id. Errors: ERR_END. */
+/* Finds the first block at or after this message id that waits to be packed again (a thin block).
+ * Errors: ERR_END. */
 int packing_next_thin(struct transaction *transaction, uint64_t id, uint64_t *ret_first_id,
                       struct error *error);
 

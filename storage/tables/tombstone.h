@@ -4,10 +4,14 @@
  *     topic u32, cause u8              the number of tombstones, u64
  *     topic u32, cause u8, block u64   a hash u64 for each removed message among 128 ids
  *
- * The hash covers the message's bytes, because a copy of this cluster gives the same ids to other
- * messages. The BOUND_TOMBSTONES highest ids are kept for each cause separately, so that a busy
- * topic does not forget what was erased. A row that is lost to damage only lets its messages come
- * back.
+ * A *tombstone* is the id of a removed message with a hash of it. The hash covers the message's
+ * bytes, because a copy of this cluster gives the same ids to other messages.
+ *
+ * The *cause* says whether the message was erased or removed in the ordinary way. The
+ * BOUND_TOMBSTONES highest ids are kept for each cause separately, so that a busy topic does not
+ * forget what was erased.
+ *
+ * If a row is lost to damage, the only harm is that its messages can come back.
  * Errors: ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_TOMBSTONE_H
 #define POSTOFFICE_STORAGE_TOMBSTONE_H
@@ -20,8 +24,8 @@ struct tombstone {
     uint64_t id;
     uint64_t hash;
 };
-/* Returns the tombstone for a message whose id in this cluster is, or was, `id`. A message that
- * comes back over links gives the same tombstone. */
+/* Returns the tombstone for a message whose id in this cluster is, or was, `id`. If the message
+ * leaves over a link and comes back over another, it still gives the same tombstone. */
 struct tombstone tombstone_of(uint64_t id, const struct message *message);
 
 /* Adds tombstones. That is fastest if they are sorted by id. Overwrites `scratch`. */

@@ -20,9 +20,11 @@ void ledger_record_unpark(struct world *world, const struct command *command,
 void ledger_record_positions(struct world *world, const struct command *command, uint64_t index,
                              struct arena *arena);
 void ledger_delete_publisher(struct world *world, uint32_t id, uint64_t index);
-/* Checks what a full topic has removed to make room for a message. */
+/* Records which messages a full topic has removed to make room for a new one, and checks that it
+ * was allowed to. */
 void ledger_record_room(struct world *world);
-/* Returns false if the command is not about topics, retention or purging. */
+/* Records an applied command about topics, retention or purging. Returns false for any other
+ * command. */
 bool ledger_record_topic(struct world *world, const struct command *command,
                          const struct command_result *result, uint64_t index);
 /* Notes that a message will be sent again, so that it may reach its receiver once more. */

@@ -15,7 +15,7 @@ struct request {
     bool has_lines;
     struct link_head head;
     struct encoder body;
-    uint64_t index; /* The last entry that the request's sender had applied. */
+    uint64_t index; /* The index of the last log entry that the sending node had applied. */
     uint64_t started_ms;
     bool was_undecided[CHUNK_MAX];
     bool was_doubtful[CHUNK_MAX];
@@ -33,7 +33,8 @@ struct link {
     /* What the centre has stored, by publisher and position. Bit 0 stands for the original
      * delivery, and bit n for the replay with id n. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
-    uint64_t last[PUBLISHERS_MAX + 1]; /* The highest position that came in order. */
+    /* For each publisher, the highest position that has reached the centre in order. */
+    uint64_t last[PUBLISHERS_MAX + 1];
     /* For each position, the `index` of the last request that delivered it. */
     uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
@@ -42,13 +43,13 @@ struct link {
 
 /* Returns the name of the centre's topic for a link. */
 const char *link_topic_of(uint32_t publisher_id);
-/* Lets a copy of the request reach the centre after this time. */
+/* Makes a copy of the request arrive at the centre after `ms` of simulated time. */
 void link_carry(struct link *link, struct request *request, uint64_t ms);
 void link_run_both(struct link *link, uint64_t ms);
 void link_settle_both(struct link *link);
 
-/* Makes the centre lose messages once it has come to rest, and checks what the site then sends
- * it. */
+/* Sets the centre back to an earlier state, so that it loses messages, and checks what the site
+ * then sends again. Call it once the simulation has come to rest. */
 void link_lose(struct link *link);
 
 #endif
