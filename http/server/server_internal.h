@@ -37,20 +37,20 @@ LIST_HEAD(request_list, request);
 
 struct http_server {
     uv_loop_t *loop;
-    struct http_options options; /* The options, except for `listen`. */
+    struct http_options options; /* The server's options. Their `listen` is set to NULL. */
     struct body_limits limits;
     struct backend backend;
     enum server_state state;
 
-    struct ssl_ctx_st *tls; /* NULL: none. */
+    struct ssl_ctx_st *tls; /* The TLS context; NULL: the server uses no TLS. */
     atomic_bool ending;     /* The server is ending. TLS handshakes read this on their threads. */
     struct listeners listeners;
     uint16_t *ports;              /* One port for each address in the options. */
     struct http_threads *threads; /* The HTTP threads; NULL once they have ended. */
     uint64_t refused_count;       /* Clients that were refused because the node was full. */
-    uint64_t refused_logged;      /* The part of `refused_count` that was logged. */
+    uint64_t refused_logged;      /* The value of `refused_count` when refusals were last logged. */
     uint64_t refused_logged_ms;
-    uint32_t jobs;          /* The jobs that run on libuv's threads. */
+    uint32_t jobs;          /* The number of jobs that are running on libuv's threads. */
     size_t inflating_bytes; /* The size of the links' bodies that jobs are decompressing. */
 
     struct request_list requests; /* The clients' requests in progress. */
@@ -84,21 +84,23 @@ struct http_server {
 void dispatch(struct request *request);
 /* Calls the handler, or forwards the request, once it has passed the checks. */
 void dispatch_admitted(struct request *request);
-/* Calls the handler again after a wait for a leader, without the checks. */
+/* Calls the handler again for a request that has waited for a leader. The checks of dispatch() are
+ * not repeated. */
 void dispatch_again(struct request *request);
-/* Repeats the checks of an admitted request, once this node has caught up. */
+/* Repeats the checks of dispatch() for a request that has already passed them, as soon as this node
+ * has caught up with the leader. */
 void dispatch_readmit(struct request *request);
 
 /* request.c, for client.c and forwarded.c, which create requests */
 /* Sets the members of the request that follow from its method, target and header fields. The caller
  * has set the fields. */
 void request_begin(struct request *request, struct slice method, struct slice target);
-/* Invalidates the request's ticket, if it has one. */
+/* Ends the request's wait for the backend: its ticket, if it has one, becomes invalid. */
 void request_end_wait(struct request *request);
 /* Ends the request's wait for the backend. If the result is a success, calls the request's
  * finish(). Otherwise returns false, and the caller answers with the result's code. */
 bool request_finish_with(struct request *request, struct backend_result *result);
-/* Answers a waiting request whose result will not come. */
+/* Answers a waiting request with an error, because the node stops before its result can come. */
 void request_give_up(struct request *request);
 /* Answers a request with 503 if its client has left before it was carried out, because that client
  * will send it again. Returns whether it did. */
@@ -110,9 +112,9 @@ void request_close(struct request *request);
  * status. */
 void request_answered(struct request *request, int status, bool is_gone);
 
-/* Returns whether the body is the answer to a batch, and one of its lines contains this JSON. Such
- * an answer has the status 200 even if lines fail. A client's text cannot match, because its quotes
- * are escaped. */
+/* Returns whether the body is the answer to a batch (NDJSON), and one of its lines contains the
+ * text `json`. The status does not show failed lines, as it is 200 even then. Text that a client
+ * has supplied cannot match, because its quotes are escaped. */
 bool answer_has_in_line(const char *type, struct slice body, const char *json);
 
 #endif

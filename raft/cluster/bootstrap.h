@@ -25,13 +25,14 @@
 enum { BOOTSTRAP_MESSAGE_BYTES = 25 };
 
 struct bootstrap {
-    uint64_t list;   /* Hash of the initial members; 0: not compared. */
-    uint64_t log_id; /* 0: there is no log yet. */
+    /* The hash of the list of initial members; 0: the lists of the nodes are not compared. */
+    uint64_t list;
+    uint64_t log_id; /* The id of this node's log; 0: it has no log yet. */
     uint32_t node_id;
     unsigned count;
     struct bootstrap_member {
         uint32_t node_id;
-        uint64_t nonce; /* 0: not received yet. */
+        uint64_t nonce; /* The member's random nonce; 0: not received yet. */
         uint64_t log_id;
         bool reached;       /* The member was reached at its address in the list. */
         bool has_log;       /* The member's handshake says that it has a log. */

@@ -17,16 +17,20 @@ enum member_state {
     /* All initial members have agreed, and a worker thread creates or opens the log. */
     MEMBER_CREATING,
     MEMBER_JOINING, /* The node asks to be added, and fetches a snapshot. */
-    MEMBER_REMOVED, /* The node waits for an invitation. */
+    MEMBER_REMOVED, /* The node was removed from the cluster, and waits to be invited again. */
     /* The node has a cluster of its own, but --initial-cluster names other nodes. It opens its log
-     * once it has reached them all and found them empty, because otherwise two clusters could serve
-     * side by side. A restored or recovered node also waits in this state, as long as a listed node
-     * has a rival cluster (cluster_rivals.c). */
+     * only once it has reached them all and found them empty, because otherwise two clusters could
+     * serve side by side.
+     *
+     * A restored or recovered node also waits in this state, as long as a listed node has a cluster
+     * that would serve beside its own (cluster_rivals.c). */
     MEMBER_GROWING,
     /* States in which the node has a log: */
     MEMBER_ACTIVE,
-    MEMBER_DAMAGED, /* The node asks to be removed, in order to join again empty. */
-    MEMBER_BEHIND,  /* The node lacks entries that no log has any more, and fetches a snapshot. */
+    /* The node's state is damaged. It asks to be removed, so that it can join again as an empty
+     * node. */
+    MEMBER_DAMAGED,
+    MEMBER_BEHIND, /* The node lacks entries that no log has any more, and fetches a snapshot. */
 };
 
 static inline bool member_has_log(enum member_state state)

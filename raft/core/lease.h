@@ -20,7 +20,8 @@
 struct lease {
     struct lease_answer {
         uint64_t id;
-        uint64_t sent_ms; /* When the newest request that the member answered was sent. */
+        /* When the leader sent the newest request that this member has answered. */
+        uint64_t sent_ms;
         uint64_t until_ms;
     } answers[BOUND_PEERS];
     unsigned count;
@@ -30,8 +31,8 @@ struct lease {
  * promise_ms. */
 void lease_answered(struct lease *lease, uint64_t id, uint64_t sent_ms, uint64_t promise_ms);
 
-/* Returns until when no other leader can be elected; 0: unknown. Only voters count. This node
- * counts as having answered at now_ms. */
+/* Returns the time until which no other leader can be elected; 0: unknown. Only the answers of
+ * voters count, and this node (`self`) counts as having answered at `now_ms`. */
 uint64_t lease_until_ms(const struct lease *lease, const struct raft_configuration *configuration,
                         uint64_t self, uint64_t now_ms, uint64_t election_timeout_ms);
 

@@ -27,7 +27,7 @@
 
 #include "raft/core/replica.h"
 
-/* What the leader knows. */
+/* What the leader knows when it decides on a change. */
 struct membership {
     const struct replica_member *members; /* The members of the newest configuration. */
     unsigned count;
@@ -52,7 +52,8 @@ enum membership_kind {
 struct membership_change {
     enum membership_kind kind;
     uint64_t id;
-    const char *address; /* The address for ADD and MOVE, borrowed from the newcomer. */
+    /* The member's address for ADD and MOVE. It is borrowed from the struct replica_newcomer. */
+    const char *address;
 };
 
 /* Decides on a node that asks to be a member at its address. Errors: as replica_admit(). */

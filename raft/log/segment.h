@@ -21,12 +21,15 @@
  *    50 zero u16
  *    52 sign u32       "POSR"
  *
- * The seed and the chain keep a stale record of a recycled segment from following a new one; each
- * header can also be checked alone. A batch is written only after the previous one is synced. So a
- * bad record was once durable if a header of a later batch follows it, or any record in a later
- * segment. It is then damaged, and the node must not vote. Without such proof it belongs to a torn
- * write that was never acknowledged, and is truncated. A MARK, written after a pause, is that proof
- * for the last batch.
+ * A recycled segment still holds old records. The seed and the chain keep them from being read as
+ * the continuation of the new ones. Each header can also be checked alone.
+ *
+ * A *batch* is the records of one write, and is written only after the previous batch is synced. So
+ * a bad record was once durable if a header of a later batch follows it, or any record in a later
+ * segment. Such a record is *damaged*, and the node must not vote.
+ *
+ * Without that proof, a bad record belongs to a torn write that was never acknowledged, and is
+ * truncated. A MARK record is written after a pause, to provide the proof for the last batch.
  *
  * A record whose index is at or below the last one replaces all entries from that index on, so
  * truncation needs no operation of its own. Thread: any. */
@@ -42,7 +45,7 @@ enum {
     SEGMENT_VERSION = 1,
     RECORD_HEADER = 56,
     RECORD_ALIGNMENT = 8,
-    /* The space left free after every entry, so that a MARK always fits. */
+    /* The bytes left free after every entry, so that a MARK record always fits. */
     SEGMENT_MARK_ROOM = RECORD_HEADER,
     SEGMENT_BYTES_MIN = 4 * SEGMENT_BLOCK,
     /* The longest payload in which segment_repair() searches for a wrong byte. That covers every
@@ -83,7 +86,7 @@ struct record {
     bool ends_batch;
 };
 
-/* Returns the size of a record with such a payload. */
+/* Returns the bytes that a record takes in the segment, including its header and padding. */
 size_t record_size(size_t payload_length);
 
 /* The position of the next record, for both the reader and the writer. */
@@ -103,12 +106,13 @@ struct segment_cursor segment_begin(const struct segment_header *header);
 /* Returns whether a record with this payload fits, and a MARK after it. */
 bool segment_fits(const struct segment_cursor *cursor, size_t payload_length);
 
-/* Writes a record's header, with the cursor's batch, and moves the cursor past payload and
- * padding. */
+/* Writes a record's header, which gets the cursor's batch number. Then moves the cursor past the
+ * whole record, including its payload and padding. */
 void record_encode(struct segment_cursor *cursor, struct record *record,
                    uint8_t header[RECORD_HEADER]);
 
-/* Checks a header by its own checksum alone. */
+/* Decodes a record's header, and returns whether its own checksum is right. It checks neither the
+ * payload nor the chain to the previous record. */
 bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER], struct record *ret,
                    uint64_t *ret_chain, uint64_t *ret_checksum);
 
@@ -116,7 +120,7 @@ enum segment_verdict {
     SEGMENT_RECORD,  /* *ret is the next record; the cursor has passed it. */
     SEGMENT_END,     /* Nothing more was written. */
     SEGMENT_TORN,    /* An unfinished write begins here; truncate it. */
-    SEGMENT_DAMAGED, /* A record that was durable is bad. */
+    SEGMENT_DAMAGED, /* The next record is bad, although it had been synced to disk. */
 };
 
 /* Reads the next record. `bytes` is the whole segment, from which the payload is borrowed. The
@@ -132,7 +136,8 @@ bool segment_repair(const struct segment_cursor *cursor, uint8_t *bytes);
  * Returns false if its header is damaged. */
 bool segment_skip(struct segment_cursor *cursor, struct slice bytes, struct record *ret);
 
-/* Encodes a BASE's payload: the configuration's index and its bytes, if any. */
+/* Encodes the payload of a BASE record: the log index of the Raft configuration, and the
+ * configuration's bytes if there is one. */
 void base_encode(const struct log_base *base, struct encoder *encoder);
 /* Decodes a BASE's payload. The configuration is a new buffer. Errors: ERR_CORRUPT,
  * ERR_NO_MEMORY. */

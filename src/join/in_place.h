@@ -26,18 +26,19 @@ struct in_place {
     uint64_t free_bytes;
     /* The node has asked to join as an empty node, so `old` is the state that it has set aside. */
     bool has_left;
-    unsigned other_voters; /* The other voters, according to the node's own log. */
+    unsigned other_voters; /* The number of voters besides this node, according to its own log. */
     struct state_id old;
     uint64_t old_bytes;   /* The space that deleting the old state would free. */
     bool is_same_cluster; /* The snapshot continues the log of the old state. */
-    struct state_id mark; /* The state that is marked as outdated. */
+    /* The identity that the node's state had when it was marked as outdated. */
+    struct state_id mark;
 };
 
 enum in_place_step {
-    IN_PLACE_LOAD,   /* The copy fits as it is. */
+    IN_PLACE_LOAD,   /* Load the snapshot, which fits without deleting anything. */
     IN_PLACE_WAIT,   /* Keep everything until there is more space. */
     IN_PLACE_LEAVE,  /* Mark the state as outdated, and ask to leave the cluster. */
-    IN_PLACE_DELETE, /* Delete the state that was set aside, and load the copy. */
+    IN_PLACE_DELETE, /* Delete the state that was set aside, and load the snapshot. */
 };
 
 enum in_place_step in_place_decide(const struct in_place *now);

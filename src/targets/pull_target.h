@@ -1,6 +1,8 @@
-/* pull_target.h - carries the requests of HTTP targets (http_target.h) whose URL is pull://: writes
- * each as JSON when a poll fetches it, and reports the result that a later poll brings.
- * src/delivery/pull/pull_queue.h decides which poll gets what.
+/* pull_target.h - delivers to HTTP targets (http_target.h) whose URL is pull://.
+ *
+ * Their receivers poll for the requests. This module writes each request as JSON when a poll
+ * fetches it, and reports the result that a later poll brings. src/delivery/pull/pull_queue.h
+ * decides which poll gets which request.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PULL_TARGET_H
 #define POSTOFFICE_TARGETS_PULL_TARGET_H
@@ -12,8 +14,9 @@
 
 struct pull_target;
 
-/* A pull_wake is called when the demand for a publisher's requests has changed, and returns whether
- * the publisher has messages to send. A pull_done is called to answer a poll. */
+/* A pull_wake is called when the *demand* for a publisher's requests has changed, that is, the open
+ * polls that could fetch them. It returns whether the publisher has messages to send. A pull_done
+ * is called to answer a poll. */
 typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
 typedef void (*pull_done)(void *context, struct pull_answer *answer);
 
@@ -27,7 +30,8 @@ void pull_target_close(struct pull_target *target);
 
 struct demand pull_target_demand(struct pull_target *target, uint32_t publisher_id,
                                  const struct publisher_options *options, struct slice topic);
-/* Queues a request. It borrows the port until the request has ended. */
+/* Queues a delivery's request until a poll fetches it. `port` is borrowed until the request has
+ * ended. */
 void pull_target_send(struct pull_target *target, const struct target_port *port,
                       const struct delivery_send *send, const char *public_id);
 void pull_target_recall(struct pull_target *target, uint32_t publisher_id);
@@ -38,14 +42,15 @@ void pull_target_cancel(struct pull_target *target, uint32_t publisher_id);
 /* Reports the delivery results that the poll carries, and then opens the poll. A result that
  * matches no fetched request gets `is_stale` set. Errors: those of pull_queue_poll(). */
 int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, uint64_t ticket);
-/* Fetches the requests of an answer, and writes them as the elements of a list. */
+/* Takes the queued requests that a poll gets as its answer, and writes them as the elements of a
+ * JSON list. */
 void pull_target_write(struct pull_target *target, struct pull_answer *answer,
                        struct json_writer *json);
 /* Ends all polls, and lets no poll wait from now on. */
 void pull_target_stop(struct pull_target *target);
 
-/* Returns the wall-clock time since which nobody has polled for the publisher's requests, or 0 if
- * its receiver does not count as absent. */
+/* Returns the wall-clock time since which nobody has polled for the publisher's requests. Returns 0
+ * unless the receiver has been away long enough to count as absent (pull_queue.h). */
 uint64_t pull_target_absent_ms(struct pull_target *target, uint32_t publisher_id);
 const struct pull_queue *pull_target_queue(const struct pull_target *target);
 

@@ -7,9 +7,10 @@
 
 #include <curl/curl.h>
 
-/* Returns a new handle with the client's settings. The caller frees it before the client. */
+/* Returns a new libcurl handle with the client's settings. The caller frees it before the
+ * client. */
 CURL *client_new_handle(const struct client *client);
-/* Points a handle at this path of the node that is to be asked first. */
+/* Sets the URL of a libcurl handle to this path, on the node that is to be asked first. */
 void client_aim(const struct client *client, CURL *easy, const char *path);
 /* Returns the whole Authorization header line, or NULL. */
 const char *client_authorization(const struct client *client);
@@ -18,8 +19,8 @@ const char *client_authorization(const struct client *client);
  * request's body must stay valid until client_end(). */
 CURL *client_begin(struct client *client, const struct client_request *request);
 struct answer client_end(struct client *client, CURLcode code);
-/* Returns whether to begin the same request again, for the next node. Call it after
- * client_end(). */
+/* Returns whether the request has failed in such a way that it should be sent to the next node.
+ * Call it after client_end(). */
 bool client_tries_next(struct client *client, const struct answer *answer);
 
 #endif

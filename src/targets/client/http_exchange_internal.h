@@ -14,11 +14,12 @@ static inline struct http_exchange *http_exchange_of(struct curl_transfer *trans
 }
 /* Returns how long the exchange's connection may be idle, unless the response says otherwise. */
 uint32_t http_exchange_idle_ms(const struct http_exchange *exchange);
-/* Sets the time at which the exchange stops waiting for a connection. */
+/* Starts the timeout for getting a connection, which expires at `until_ms`. */
 void http_exchange_await_connection(struct http_exchange *exchange, uint64_t until_ms);
 /* Returns whether the request may go out now. If so, the target's full timeout starts now. */
 bool http_exchange_may_go_out(struct http_exchange *exchange);
-/* These have the form of libcurl's callbacks; `argument` is the exchange. */
+/* These two take the response's header lines and its body. They have the form of libcurl's
+ * callbacks, and `argument` is the exchange. */
 size_t http_exchange_on_header(char *bytes, size_t size, size_t count, void *argument);
 size_t http_exchange_on_body(char *bytes, size_t size, size_t count, void *argument);
 /* Detaches the request from its connection, and stops its timer. `is_given_up` says that the
@@ -27,9 +28,11 @@ void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
 
 /* ---- http_exchange_handshake.c: sharing TLS handshakes among publishers ---- */
 
-/* Returns whether a new connection, with its TLS handshake, may be made now. If not, the request
- * must be postponed. For a request that libcurl sends, this is called only when libcurl wants a new
- * socket, because it may reuse a connection instead. */
+/* Returns whether the request may open a new connection, with its TLS handshake, now. If not, the
+ * request must be postponed.
+ *
+ * If libcurl sends the request, it may reuse a connection instead. So this is then called only when
+ * libcurl asks for a new socket. */
 bool http_exchange_begin_handshake(struct http_exchange *exchange);
 void http_exchange_end_handshake(struct http_exchange *exchange);
 void http_exchange_count_handshake(const struct http_exchange *exchange, bool is_resumed);

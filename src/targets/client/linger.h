@@ -1,10 +1,12 @@
 /* linger.h - decides how long an idle https connection stays open and is reused; without I/O.
  *
- * Most hosts announce no timeout, and wait for a minute or more. So a connection *lingers*: it
- * stays open beyond the time that keep_alive.h allows. That shows how long its host waits, without
- * risking a request. The *mark* is how long a connection to that host has been seen to stay open,
- * and an earlier close lowers it. A lingering connection is reused only up to KEEP_ALIVE_MARGIN_MS
- * before the mark.
+ * Most hosts announce no keep-alive timeout, but keep an idle connection for a minute or more. So a
+ * connection *lingers*: it stays open beyond the time that keep_alive.h allows. That shows how long
+ * its host waits before it closes, without risking a request.
+ *
+ * The *mark* is how long an idle connection to that host has been seen to stay open. If the host
+ * closes one sooner, the mark is lowered. A lingering connection is reused only while its idle time
+ * is at least KEEP_ALIVE_MARGIN_MS below the mark.
  *
  *     response --- keep_alive.h ---|--- lingers, reused ---|--- lingers, only watched ---| 52 s
  *                                                 the mark, less the margin
@@ -18,13 +20,15 @@
 #include <stdint.h>
 
 enum {
-    LINGER_MS = 52 * 1000, /* The longest lingering. Many load balancers close after 60 s. */
+    /* The longest time for which an idle connection stays open. Many load balancers close one after
+     * 60 s. */
+    LINGER_MS = 52 * 1000,
     /* The interval of TCP keep-alives, which show that the path still works. */
     LINGER_PROBE_SECONDS = 5,
     /* If a new connection takes longer than this, the server may be out of connection slots. */
     LINGER_CONNECT_MS = 1500,
-    /* A server that has accepted another connection within this time is only busy, and not out of
-     * slots. */
+    /* If a server is slow to accept a connection but has accepted another one within this time, it
+     * is taken to be busy rather than out of connection slots. */
     LINGER_ACCEPTING_MS = 1000,
     LINGER_PAUSE_MS = 3600 * 1000,
 };
@@ -44,8 +48,8 @@ bool linger_allows(const struct lingering *linger, uint64_t since_ms, uint64_t n
 void linger_note_open(struct lingering *linger, uint64_t since_ms, uint64_t seen_ms);
 /* Notes that the host has closed an idle connection. */
 void linger_note_closed(struct lingering *linger, uint64_t since_ms, uint64_t now_ms);
-/* Stops the connections that are idle now from lingering, because they may lead to a pod that has
- * failed. */
+/* Notes a failure of the host. The connections that are idle now no longer linger,
+ * because they may lead to a server (such as a Kubernetes pod) that has failed. */
 void linger_note_failure(struct lingering *linger, uint64_t now_ms);
 /* Stops all lingering for LINGER_PAUSE_MS, because a lingering connection has lost a request or has
  * blocked a new connection. */
