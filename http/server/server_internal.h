@@ -37,7 +37,7 @@ LIST_HEAD(request_list, request);
 
 struct http_server {
     uv_loop_t *loop;
-    struct http_options options; /* The server's options. Their `listen` is set to NULL. */
+    struct http_options options; /* The server's options, with `listen` set to NULL. */
     struct body_limits limits;
     struct backend backend;
     enum server_state state;
@@ -51,7 +51,7 @@ struct http_server {
     uint64_t refused_logged;      /* The value of `refused_count` when refusals were last logged. */
     uint64_t refused_logged_ms;
     uint32_t jobs;          /* The number of jobs that are running on libuv's threads. */
-    size_t inflating_bytes; /* The size of the links' bodies that jobs are decompressing. */
+    size_t inflating_bytes; /* The memory for links' request bodies that are being decompressed. */
 
     struct request_list requests; /* The clients' requests in progress. */
     struct request_list answered; /* Answered requests, to be freed at the end of the turn. */
@@ -67,7 +67,7 @@ struct http_server {
     struct log_throttle ignored_fields;
     struct encoder scratch;
     struct gzip *gzip;        /* The compressor for small answers; NULL until the first one. */
-    size_t compressing_bytes; /* The size of the large answers that are being compressed. */
+    size_t compressing_bytes; /* The bytes of the large answers that are being compressed. */
     /* When the last backup completed, by the wall clock; 0: none since the start. */
     uint64_t backup_completed_s;
     uint64_t id_seed;
@@ -102,8 +102,8 @@ void request_end_wait(struct request *request);
 bool request_finish_with(struct request *request, struct backend_result *result);
 /* Answers a waiting request with an error, because the node stops before its result can come. */
 void request_give_up(struct request *request);
-/* Answers a request with 503 if its client has left before it was carried out, because that client
- * will send it again. Returns whether it did. */
+/* If the client left before its request was carried out, answers 503 and returns true. Such a
+ * client will send the request again. */
 bool request_drop_if_left(struct request *request);
 void request_close(struct request *request);
 

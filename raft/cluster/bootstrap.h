@@ -34,7 +34,7 @@ struct bootstrap {
         uint32_t node_id;
         uint64_t nonce; /* The member's random nonce; 0: not received yet. */
         uint64_t log_id;
-        bool reached;       /* The member was reached at its address in the list. */
+        bool reached;       /* This node has reached the member at its listed address. */
         bool has_log;       /* The member's handshake says that it has a log. */
     } members[BOUND_PEERS]; /* The initial members, sorted by node id. */
 };

@@ -30,7 +30,9 @@ enum member_state {
     /* The node's state is damaged. It asks to be removed, so that it can join again as an empty
      * node. */
     MEMBER_DAMAGED,
-    MEMBER_BEHIND, /* The node lacks entries that no log has any more, and fetches a snapshot. */
+    /* The node lacks entries that the others have deleted from their logs, and fetches a
+     * snapshot. */
+    MEMBER_BEHIND,
 };
 
 static inline bool member_has_log(enum member_state state)

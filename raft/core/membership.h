@@ -56,11 +56,12 @@ struct membership_change {
     const char *address;
 };
 
-/* Decides on a node that asks to be a member at its address. Errors: as replica_admit(). */
+/* Decides which change, if any, admits the newcomer at the address that it gives. Errors: as
+ * replica_admit(). */
 int membership_admit(const struct membership *now, const struct replica_newcomer *newcomer,
                      struct membership_change *ret, struct error *error);
 
-/* Decides on an operator's removal. Errors: as replica_remove(). */
+/* Decides whether a member may be removed at an operator's request. Errors: as replica_remove(). */
 int membership_remove(const struct membership *now, uint32_t node_id, struct membership_change *ret,
                       struct error *error);
 

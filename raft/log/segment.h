@@ -66,11 +66,11 @@ struct segment_header {
     uint64_t seed;
     /* The id of the node's log. A segment with another id belongs to another log. */
     uint64_t log_id;
-    uint64_t bytes; /* Size of the file. */
-    uint64_t chain; /* The header block's own checksum, with which the chain starts. */
+    uint64_t bytes; /* The size of the segment's file. */
+    uint64_t chain; /* The header block's checksum. The first record stores it as its `chain`. */
 };
 
-/* Writes the block and sets header->chain. */
+/* Encodes the header into `block`, and sets header->chain. */
 void segment_header_encode(struct segment_header *header, uint8_t block[SEGMENT_BLOCK]);
 /* Decodes a header block. Errors: ERR_CORRUPT, ERR_VERSION. Their text does not name the file. */
 int segment_header_decode(const uint8_t block[SEGMENT_BLOCK], struct segment_header *ret,
