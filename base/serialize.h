@@ -64,8 +64,8 @@ static inline void serialize_check_known(struct serializer *s, bool known)
         serialize_fail(s, ERR_VERSION);
 }
 
-/* Returns whether an optional part at the end of the record is there: `present` when writing, and
- * whether input is left when reading. */
+/* Returns whether the record has its optional last part. When writing, that is `present`. When
+ * reading, it is whether any input is left. */
 static inline bool serialize_has_more(const struct serializer *s, bool present)
 {
     return s->in != NULL ? decoder_left(s->in) > 0 : present;
@@ -133,7 +133,7 @@ static inline void serialize_u64(struct serializer *s, uint64_t *value)
 /* Serializes a bool as one byte, 0 or 1. */
 void serialize_bool(struct serializer *s, bool *value);
 
-/* Serializes an enum as one byte. A value above `last` comes from a newer program. */
+/* Serializes an enum as one byte. Reading a value above `last` fails with ERR_VERSION. */
 static inline void serialize_enum(struct serializer *s, unsigned *value, unsigned last)
 {
     uint8_t byte = (uint8_t)*value;
@@ -143,8 +143,8 @@ static inline void serialize_enum(struct serializer *s, unsigned *value, unsigne
         *value = byte <= last ? byte : 0;
 }
 
-/* Serializes up to eight `bool *` as one byte, with the first as the lowest bit. A further bit that
- * is set comes from a newer program. */
+/* Serializes up to eight `bool *` as one byte, with the first as the lowest bit. Reading fails with
+ * ERR_VERSION if any other bit is set. */
 #define SERIALIZE_FLAGS(s, ...)                                                                    \
     serialize_flags(s, (bool *const[]){__VA_ARGS__}, sizeof(bool *[]){__VA_ARGS__} / sizeof(bool *))
 static inline void serialize_flags(struct serializer *s, bool *const *flags, unsigned count)

@@ -57,9 +57,9 @@ struct writer *writer_start(struct store *store, const char *directory, void (*w
 /* Returns whether the disk has space for one more entry of this size. If not, the writer commits,
  * measures the free space again, and calls `wake`. Thread: the one that calls writer_push(). */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
-/* Returns whether space is really lacking: writer_admits() has refused the last entry, although the
- * last measurement of free space covers all earlier entries. Waiting for a commit will then not
- * help. Thread: the one that calls writer_push(). */
+/* Returns whether waiting for a commit cannot free enough space: writer_admits() has refused the
+ * last entry, although free space was measured after all earlier entries. Thread: the one that
+ * calls writer_push(). */
 bool writer_lacks_space(const struct writer *writer);
 /* Tells the writer whether space is short. If it is, no commit waits longer than BOUND_COMMIT_MS,
  * because only a commit frees pages and segments of the log. Any thread. */
@@ -72,7 +72,7 @@ void writer_push(struct writer *writer, struct writer_item *item, bool awaited);
 /* Applies the queued entries now. Any thread. */
 void writer_hurry(struct writer *writer);
 
-/* Appends the applied entries to a list, in order, through their `link`. Thread: a single
+/* Appends the applied items to the list `to`, in order, using their member `link`. Thread: a single
  * consumer. */
 void writer_take_done(struct writer *writer, struct queue_items *to);
 
@@ -80,9 +80,8 @@ void writer_take_done(struct writer *writer, struct queue_items *to);
  * fails, and the reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
-/* Returns whether a read that begins now is fresh enough, which means that it sees all entries
- * applied BOUND_LOCAL_READ_AGE_MS or more before `asked_ms`. If not, the writer commits soon. Any
- * thread. */
+/* Returns whether a read that begins now sees all entries that were applied at least
+ * BOUND_LOCAL_READ_AGE_MS before `asked_ms`. If not, the writer commits soon. Any thread. */
 bool writer_refresh(struct writer *writer, uint64_t asked_ms);
 
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
@@ -100,13 +99,13 @@ struct writer_statistics {
     uint64_t disk_total_bytes;
     /* The bytes that the store can still take before a commit fails. */
     uint64_t left_bytes;
-    /* The size of the applied entries that the last measurement of space does not cover yet. */
+    /* The size of the entries applied since free space was last measured. */
     uint64_t unmeasured_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */
-    struct state_hash state_hash; /* The state hash at the end of the last round. */
-    /* The state hashes at recent fixed log indexes, which members compare, as of the end of the
-     * last round. */
+    struct state_hash state_hash; /* The state hash at the end of the writer's last round. */
+    /* The state hashes at recent fixed log indexes, for members to compare. They are updated at the
+     * end of each round. */
     struct state_marks marks;
 };
 /* Returns the writer's statistics. Any thread. */
@@ -122,7 +121,7 @@ uint64_t writer_durable_index(const struct writer *writer);
 
 /* Applies the queued entries, commits, and ends the thread. Results can still be taken afterwards.
  * Do not call it on the writer's thread. */
-void writer_stop(struct writer *writer); /* NULL is fine. */
+void writer_stop(struct writer *writer); /* `writer` may be NULL. */
 /* Frees a writer that is stopped and has no results left. NULL is fine. */
 void writer_free(struct writer *writer);
 

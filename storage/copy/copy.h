@@ -19,12 +19,12 @@
 
 /* The header of a copy. */
 struct copy_head {
-    struct slice version; /* The version of the program that made it. */
-    uint64_t applied;     /* The index of the last entry in the copy. */
+    struct slice version; /* The version of the program that made the copy. */
+    uint64_t applied;     /* The index of the last log entry that the copy includes. */
     struct state_hash hash;
     uint32_t level; /* The feature level (feature_level.h). */
     uint64_t created_ms;
-    uint64_t bytes;      /* The estimated size of the rest of the copy. */
+    uint64_t bytes;      /* The estimated size of the copy after this header. */
     struct slice origin; /* Opaque bytes that the sender passed to copy_send(). */
 };
 
@@ -49,7 +49,8 @@ struct copy_salvage {
     /* The number of records that could not be read. It is 0 if the damage has hit only records that
      * were already deleted. */
     uint64_t unreadable;
-    struct state_hash hash; /* The hash of the records sent, which replaces the header's. */
+    /* The state hash of the records that were sent. It replaces the hash in the copy's header. */
+    struct state_hash hash;
 };
 
 struct copy_loader;
@@ -90,7 +91,7 @@ int copy_loader_finish(struct copy_loader *loader, struct error *error);
 void copy_loader_free(struct copy_loader *loader);
 
 struct copy_progress {
-    uint64_t bytes; /* The bytes taken so far. */
+    uint64_t bytes; /* The bytes of the stream that the loader has received. */
     uint64_t about; /* The estimated size of the whole stream in bytes; 0: not known yet. */
     uint64_t records;
 };

@@ -17,19 +17,18 @@
 
 /* A zeroed struct means that no damage was found. */
 struct damage {
-    atomic_bool claimed; /* A thread has begun to write `first`. */
-    atomic_bool found;   /* `first` is completely written. */
+    atomic_bool claimed; /* A thread has begun to write the error in `first`. */
+    atomic_bool found;   /* The error in `first` is completely written. */
     struct error first;
-    /* A repair is urgent, because some damage lies outside the messages themselves, in a place that
-     * can be repaired. */
+    /* A repair is urgent: some damage is outside the messages, in a place that can be repaired. */
     atomic_bool urgent;
     /* LMDB's own structure of pages is damaged, so sound records may be out of reach. */
     atomic_bool in_pages;
-    atomic_bool last_copy; /* No other member has this state. */
+    atomic_bool last_copy; /* No other member has a copy of this store's state. */
 };
 
-/* Returns whether the database holds messages. Damage there affects only the message and the others
- * in its run. */
+/* Returns whether the database holds messages. Damage to such a database affects only the messages
+ * in the damaged run. */
 static inline bool damage_is_in_message(enum database database)
 {
     return database == DATABASE_MESSAGE || database == DATABASE_CHUNK;

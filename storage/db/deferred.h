@@ -25,8 +25,8 @@ enum deferred_kind {
     /* New positions of a topic. The key is the topic's id, and the value is an array of struct
      * log_pair. */
     DEFERRED_POSITIONS,
-    /* A call of idempotency_forget(). The key is an idempotency key. The value is the request's
-     * time, and the age at which keys expire. */
+    /* A call of idempotency_forget(). The key is an idempotency key. The value holds the request's
+     * time and the age at which keys expire. */
     DEFERRED_FORGETTING
 };
 

@@ -52,9 +52,9 @@ static inline bool id_is_hashed(const struct id_spaces *spaces, uint64_t id)
 {
     return spaces->hashed_from != 0 && id >= spaces->hashed_from;
 }
-/* These two return the upper half of a message's public id. id_space_hashed() always mixes the
- * message's hash into `space`. id_space_public() looks up the message's id space, and mixes the
- * hash in only if the id is a hashed one. */
+/* These two return the upper half of a message's public id. id_space_hashed() mixes a hash of
+ * `source` into `space`. id_space_public() looks up the message's id space, and mixes the hash in
+ * only from `spaces->hashed_from` on. */
 uint64_t id_space_hashed(uint64_t space, struct id_source source);
 uint64_t id_space_public(const struct id_spaces *spaces, struct id_source source);
 

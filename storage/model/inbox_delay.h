@@ -20,7 +20,7 @@
  * (`own_ms`) and the log's clock, unless the log's clock has jumped far ahead. */
 uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
 
-/* Returns the time at which the webhook is due, for its `schedule_ms`; 0: it is not scheduled. Set
+/* Returns the webhook's due time, to store in its `schedule_ms`; 0: it is due at once. Set
  * `others_wait` if the topic may still have a scheduled message that is due by
  * inbox_delay_soonest_ms(). */
 uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,

@@ -14,7 +14,7 @@ struct repair {
     uint64_t corrected;
     uint64_t deleted[DATABASE_COUNT];
     struct encoder *losses;
-    void *step; /* The current step's own state. */
+    void *step; /* Private state of the repair step that is running. */
 };
 
 /* Reports a loss to the user, as the line "subject: sentence". `subject` is a printf format that
@@ -45,8 +45,8 @@ int repair_deliveries(struct repair *repair);
 
 /* Copies the undamaged records to a new store, on which the other steps then work. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
-/* Corrects wrong bits in the open store, as the alternative to repair_copy(). Errors: ERR_CORRUPT
- * if there is other damage. */
+/* Corrects flipped bits in place, in the open store, as the alternative to repair_copy(). Errors:
+ * ERR_CORRUPT if there is other damage. */
 int repair_correct(struct repair *repair, const char *directory);
 
 #endif

@@ -31,14 +31,14 @@ struct message_query {
     struct failure_filter failure;
     struct slice key;
     const struct search_term *terms;
-    uint32_t term_count; /* At most BOUND_SEARCH_TERMS. */
-    struct slice text;   /* Substring of the payload. */
+    uint32_t term_count; /* The number of `terms`, at most BOUND_SEARCH_TERMS. */
+    struct slice text;   /* Text that the payload must contain. */
     /* The name of a site that the message has come through, or several such names in a row, with
      * "/" between them. */
     struct slice site;
-    /* Finds a message that has arrived over a link by the id that it had in the cluster where it
-     * was published. These are the two halves of that id. It may be the message's public id there,
-     * or the origin id under which it was sent (provenance.h). */
+    /* The two halves of the id that a message had in the cluster where it was published, to find it
+     * after it has arrived over a link. Both its public id in that cluster and the origin id under
+     * which it was sent (provenance.h) match. */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
@@ -47,7 +47,7 @@ struct message_query {
     uint64_t processed_to_ms;
     /* Oldest messages come first. This is not possible in a search by processed time. */
     bool oldest_first;
-    struct search_cursor cursor; /* `next` of the previous page. */
+    struct search_cursor cursor; /* Where to continue: `next` of the previous page. */
     uint32_t limit;
     /* The most deliveries that are returned with a message; 0: all. If the topic has more
      * publishers than this, only deliveries that match are returned. */

@@ -32,7 +32,8 @@ struct tombstone tombstone_of(uint64_t id, const struct message *message);
 int tombstones_add(struct transaction *transaction, struct encoder *scratch, uint32_t topic_id,
                    enum tombstone_cause cause, const struct tombstone *all, uint32_t count,
                    struct error *error);
-/* Returns 0 if the topic has this tombstone, for any cause. Errors: ERR_NOT_FOUND. */
+/* Returns 0 if the topic has this tombstone, whether the message was erased or removed. Errors:
+ * ERR_NOT_FOUND. */
 int tombstone_find(struct transaction *transaction, uint32_t topic_id, struct tombstone tombstone,
                    struct error *error);
 

@@ -33,17 +33,17 @@ struct link {
     /* What the centre has stored, by publisher and position. Bit 0 stands for the original
      * delivery, and bit n for the replay with id n. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
-    /* For each publisher, the highest position that has reached the centre in order. */
+    /* For each publisher, the highest position that the receiving cluster has got in order. */
     uint64_t last[PUBLISHERS_MAX + 1];
-    /* For each position, the `index` of the last request that delivered it. */
+    /* For each publisher and position, `index` of the last struct request that delivered it. */
     uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
     bool has_lost;
 };
 
-/* Returns the name of the centre's topic for a link. */
+/* Returns the name of the topic in which the receiving cluster stores this link's messages. */
 const char *link_topic_of(uint32_t publisher_id);
-/* Makes a copy of the request arrive at the centre after `ms` of simulated time. */
+/* Makes a copy of the request arrive at the receiving cluster after `ms` of simulated time. */
 void link_carry(struct link *link, struct request *request, uint64_t ms);
 void link_run_both(struct link *link, uint64_t ms);
 void link_settle_both(struct link *link);
