@@ -45,9 +45,9 @@ enum in_place_step in_place_decide(const struct in_place *now);
 
 /* Returns the disk space that a snapshot of this size takes once it is installed. */
 uint64_t in_place_needed_bytes(uint64_t snapshot_bytes);
-/* Returns whether the snapshot holds all entries of the old state. */
+/* Returns whether the snapshot holds all log entries of the node's old state (`old`). */
 bool in_place_covers(const struct in_place *now);
-/* Returns whether `state` is still the state that was marked as outdated (`mark`). It no longer is
+/* Returns whether `state` is still the state that was marked as outdated (`mark`). Returns false
  * once its log has grown. */
 bool in_place_is_marked(struct state_id state, struct state_id mark);
 

@@ -18,7 +18,7 @@ enum { READ_INDEX_INTERVAL_US = 5000 };
 struct read_index {
     bool is_asking;
     uint64_t asked_us;    /* When the leader was last asked for its applied index. */
-    uint64_t answered_us; /* When the last request that the leader has answered was sent. */
+    uint64_t answered_us; /* When this node sent the request that the leader answered last. */
     uint64_t index;       /* The leader's applied index in its last answer. */
     /* This node has applied every write that the cluster acknowledged to a client before this
      * time. */

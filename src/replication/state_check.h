@@ -10,7 +10,7 @@
 
 enum state_verdict {
     STATE_FITS,     /* The hashes agree, or there is nothing to compare. */
-    STATE_WRONG,    /* A majority has another hash. */
+    STATE_WRONG,    /* A majority of the voters has another hash than this node. */
     STATE_DISPUTED, /* The hashes differ, and none has a majority. */
 };
 

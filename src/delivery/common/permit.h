@@ -40,7 +40,7 @@ void permit_issuer_close(struct permit_issuer *issuer);
 bool permit_issuer_is_closed(const struct permit_issuer *issuer);
 /* Holds all of the issuer's requests back until this time. It replaces any earlier hold. */
 void permit_issuer_hold(struct permit_issuer *issuer, uint64_t until_ms);
-/* Limits the issuer's requests to `rate` a minute; 0: no limit. */
+/* Limits the issuer to `rate` requests a minute; 0: no limit. */
 void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t now_ms);
 /* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);
@@ -54,8 +54,8 @@ bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
 bool permit_take_token(const struct permit *permit, uint64_t now_ms);
 
 /* Makes all permits of the issuer invalid until permit_issuer_resume(). Call it when a response has
- * a Retry-After, and resume once the loop has been told of that response. Only the loop can decide
- * whether it holds the whole publisher back. */
+ * a Retry-After, and resume once the loop knows of that response. Only the loop can decide whether
+ * the Retry-After holds the whole publisher back. */
 void permit_issuer_suspend(struct permit_issuer *issuer);
 void permit_issuer_resume(struct permit_issuer *issuer);
 

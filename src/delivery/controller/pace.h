@@ -43,12 +43,13 @@ struct pace {
     /* The allowed rate rises with time; this is when it reaches twice `base`. While `base` is 0,
      * this is instead the time from which pacing may begin again. */
     double knee_ms;
-    double wait_ms;      /* The gap between requests while the target refuses nearly all of them. */
+    /* The time between requests while the target refuses nearly all of them. */
+    double wait_ms;
     double next_ms;      /* When the next request may be sent. */
     uint64_t refused_ms; /* When the pace last reacted to a refusal. */
     uint64_t run_ms;     /* When the current run (the time between two refusals) began. */
-    /* The number of the run's first request, raised by one for each request that the target did not
-     * accept. So `sent - first` counts the accepted requests. */
+    /* The number of the first request since `run_ms`, plus one for each request that the target did
+     * not accept. So `sent - first` counts the accepted requests. */
     uint32_t first;
     uint32_t sent; /* The number of the next request. */
 };
@@ -59,7 +60,8 @@ struct paced_request {
     uint64_t sent_ms;
     uint32_t ahead;  /* How many other messages were in flight when this request was sent. */
     uint32_t others; /* How many other messages were in flight when this request ended. */
-    uint32_t older;  /* How many of `others` were sent earlier; set only for a refusal. */
+    /* How many of `others` were sent before this request; set only for a refusal. */
+    uint32_t older;
     /* When the request was sent, more than half of the allowed number of messages were open. */
     bool is_full;
     uint32_t duration_ms;
@@ -79,7 +81,7 @@ double pace_rate(const struct pace *pace, uint64_t now_ms);
 /* Returns when the next request may be sent, which is now_ms if it need not wait. */
 uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms);
 
-/* Notes a request, and returns its number. */
+/* Notes that a request is sent, and returns its number. */
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
@@ -89,9 +91,9 @@ void pace_overlook(struct pace *pace, uint32_t count);
 /* Notes a request that never went out, as when a Retry-After came while it was connecting.
  * Otherwise it would count as a request that the target accepted. */
 void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
-/* Returns the requests a second that the target is assumed to accept; 0: not known.
- * window_refused() blames the refusal of `request` on a limit of concurrent requests only if that
- * limit would allow at least this rate. */
+/* Returns the requests a second that the target is assumed to accept; 0: not known. Pass it to
+ * window_refused(), which blames a limit on concurrent requests for the refusal of `request` only
+ * if that limit allows at least this rate. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Forgets all that was measured, so that requests are not paced. */
 void pace_forget(struct pace *pace);

@@ -24,8 +24,8 @@ struct leadership {
     struct scheduler *scheduler; /* The scheduler, which exists from PHASE_LOADING on. */
     /* The summed statistics of the schedulers from this node's earlier times as the leader. */
     struct scheduler_statistics before;
-    /* When a user last retried, discarded or replayed messages during PHASE_LOADING; 0: none
-     * has. */
+    /* When a user last retried, discarded, replayed or erased messages during PHASE_LOADING; 0:
+     * never. */
     uint64_t decided_ms;
     struct restrictions restrictions;
 };

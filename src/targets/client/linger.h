@@ -23,7 +23,7 @@ enum {
     /* The longest time for which an idle connection stays open. Many load balancers close one after
      * 60 s. */
     LINGER_MS = 52 * 1000,
-    /* The interval of TCP keep-alives, which show that the path still works. */
+    /* The interval of TCP keep-alives, which show that the network path still works. */
     LINGER_PROBE_SECONDS = 5,
     /* If a new connection takes longer than this, the server may be out of connection slots. */
     LINGER_CONNECT_MS = 1500,
@@ -48,11 +48,11 @@ bool linger_allows(const struct lingering *linger, uint64_t since_ms, uint64_t n
 void linger_note_open(struct lingering *linger, uint64_t since_ms, uint64_t seen_ms);
 /* Notes that the host has closed an idle connection. */
 void linger_note_closed(struct lingering *linger, uint64_t since_ms, uint64_t now_ms);
-/* Notes a failure of the host. The connections that are idle now no longer linger,
- * because they may lead to a server (such as a Kubernetes pod) that has failed. */
+/* Notes a failure of the host. The connections that are idle now are not kept beyond their
+ * keep-alive time, because they may lead to a server (such as a Kubernetes pod) that has failed. */
 void linger_note_failure(struct lingering *linger, uint64_t now_ms);
-/* Stops all lingering for LINGER_PAUSE_MS, because a lingering connection has lost a request or has
- * blocked a new connection. */
+/* Keeps no connection open beyond its keep-alive time for LINGER_PAUSE_MS. Call it when such a
+ * connection has lost a request or has blocked a new connection. */
 void linger_pause(struct lingering *linger, uint64_t now_ms);
 
 #endif
