@@ -150,11 +150,16 @@ class Vendor:
         return count >= per_second * (passed - 0.5)
 
     def drain_rate(self) -> float:
-        """Sends five messages to each endpoint, and returns the deliveries a second."""
+        """Sends five messages to each endpoint, and returns nginx's full handshakes a second."""
+        expected, before = self.delivered() + 5 * self.size, self.totals()[-1]
         began = time.monotonic()
         self.publish(5 * list(range(self.size)))
-        wait_until_drained(self.node)
-        return 5 * self.size / (time.monotonic() - began)
+        # The metric of the backlog can lag, and still be 0.
+        while self.delivered() < expected:
+            if time.monotonic() - began > 120:
+                sys.exit("bench: the messages do not arrive")
+            time.sleep(0.02)
+        return (self.totals()[-1] - before) / (time.monotonic() - began)
 
 
 def address_of(number: int, setting: Setting) -> str:
