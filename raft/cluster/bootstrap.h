@@ -4,14 +4,15 @@
  *     all nonces known:   log id = hash(list, nonces)  --> create the log
  *
  * An empty node with a list of initial members writes a random nonce to its vote file. It sends the
- * nonce only once it reaches all the others, so a node that has all nonces knows that the others
- * have them too. It then creates its log, with an id computed from the nonces. So all nodes get the
- * same id, and none starts before all have said that they are empty. A wrong address is noticed
- * before anything is stored, and can still be corrected.
+ * nonce only once it is connected to all the others. So a node that has received all nonces knows
+ * that the others have them too. It then creates its log, with an id computed from the nonces. All
+ * nodes thus get the same id, and none starts before all have said that they are empty. A wrong
+ * address is noticed before anything is stored, and can still be corrected.
  *
- * A node that has its log sends the log id with its nonce. A slower node follows only if the
- * nonces, including its own, give that id. A node that has lost its volume has a new nonce, so it
- * can never start again under a Raft id that has voted.
+ * A node that has created its log sends the log id with its nonce. A slower node computes the id
+ * from all nonces, including its own, and creates its log only if the two ids match. This keeps out
+ * a node that has lost its volume. Its nonce is new, so it can never start again under a Raft id
+ * that has already voted.
  *
  * The log id identifies the cluster: segments, vote file and handshakes carry it. Thread: the
  * loop. */
@@ -25,7 +26,8 @@
 enum { BOOTSTRAP_MESSAGE_BYTES = 25 };
 
 struct bootstrap {
-    /* The hash of the list of initial members; 0: the lists of the nodes are not compared. */
+    /* The hash of the list of initial members, by which the nodes check that they have the same
+     * list. A node that sends 0 is not checked. */
     uint64_t list;
     uint64_t log_id; /* The id of this node's log; 0: it has no log yet. */
     uint32_t node_id;
@@ -54,10 +56,11 @@ void bootstrap_encode(const struct bootstrap *bootstrap, uint8_t message[BOOTSTR
  * not name. */
 void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id, bool reached, bool has_log);
 
-/* Takes a peer's message. *ret_log_id is the id to create the log with, or 0 while a member is
- * missing. Errors: ERR_CORRUPT, ERR_VERSION, ERR_CONFLICT (the peer has another list, or a cluster
- * of its own), ERR_STALE (the cluster was created with an earlier state of this node, which must
- * join). */
+/* Handles a peer's bootstrap message. Sets *ret_log_id to the id for the new log, or to 0 while a
+ * member is still missing. Errors:
+ *     ERR_CONFLICT  the peer has another list of members, or a cluster of its own
+ *     ERR_STALE     this node has lost its data since the cluster was created, and must join it
+ *     ERR_CORRUPT, ERR_VERSION */
 int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id, struct slice message,
                       uint64_t *ret_log_id, struct error *error);
 

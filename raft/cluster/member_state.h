@@ -1,11 +1,13 @@
-/* member_state.h - where this node stands with its cluster.
+/* member_state.h - the states of this node's membership in its cluster.
  *
  * ARCHITECTURE.md has the diagram of these states.
  *
- * There is one way into a running cluster. A node that is JOINING, BEHIND or DAMAGED asks a member
- * (join.h), and the leader decides on its membership. An ACTIVE node asks in the same way if its
- * address has changed or it hears no leader. A new member is ACTIVE as a learner, until the leader
- * makes it a voter; the log's configuration says which (membership.h). */
+ * A node always enters a running cluster in the same way: it sends a join request to a member
+ * (join.h), and the leader decides. A node does this while it is JOINING, BEHIND or DAMAGED. An
+ * ACTIVE node does it too if its address has changed, or if it hears no leader.
+ *
+ * ACTIVE covers both learners and voters. A new member is a learner until the leader makes it a
+ * voter. The configuration in the log says which of the two it is (membership.h). */
 #ifndef POSTOFFICE_RAFT_MEMBER_STATE_H
 #define POSTOFFICE_RAFT_MEMBER_STATE_H
 
@@ -18,12 +20,12 @@ enum member_state {
     MEMBER_CREATING,
     MEMBER_JOINING, /* The node asks to be added, and fetches a snapshot. */
     MEMBER_REMOVED, /* The node was removed from the cluster, and waits to be invited again. */
-    /* The node has a cluster of its own, but --initial-cluster names other nodes. It opens its log
-     * only once it has reached them all and found them empty, because otherwise two clusters could
-     * serve side by side.
+    /* The node has a cluster of its own, but --initial-cluster names other nodes too. It keeps its
+     * log closed until it has reached all those nodes and found them empty. Otherwise two clusters
+     * could serve at the same time.
      *
-     * A restored or recovered node also waits in this state, as long as a listed node has a cluster
-     * that would serve beside its own (cluster_rivals.c). */
+     * A restored or recovered node also waits in this state, while one of the listed nodes belongs
+     * to such a second cluster (cluster_rivals.c). */
     MEMBER_GROWING,
     /* States in which the node has a log: */
     MEMBER_ACTIVE,

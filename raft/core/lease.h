@@ -1,12 +1,16 @@
-/* lease.h - computes until when a majority follows this leader. No I/O, no clock.
+/* lease.h - computes the leader's *lease*: the time until which no other leader can be elected. No
+ * I/O, no clock.
  *
  *     request sent at T --> member --> answer, with T in it
  *
- * A member that answers a request in the leader's term has not voted for anybody else before, and
- * will not within its election timeout (the replica refuses, also after a restart). So once a
- * majority has answered requests sent at T or later, no other leader can be elected before T plus
- * the election timeout. Each member reports its own timeout, since they may differ. Only the
- * leader's clock is read; a margin covers clock drift. (Ongaro's thesis, 2014, section 6.4.1.)
+ * By answering a request in the leader's term, a member shows that it has not voted for a newer
+ * leader. It also promises not to do so within its election timeout. The replica keeps this
+ * promise, even across a restart.
+ *
+ * Suppose that a majority has answered requests sent at T or later. Then no other leader can be
+ * elected before T plus the election timeout. Each member reports its own timeout, since they may
+ * differ. Only the leader's clock is read; a margin covers clock drift. (Ongaro's thesis, 2014,
+ * section 6.4.1.)
  * Thread: any. */
 #ifndef POSTOFFICE_RAFT_LEASE_H
 #define POSTOFFICE_RAFT_LEASE_H
@@ -16,7 +20,7 @@
 #include <raft.h>
 #include <stdint.h>
 
-/* A zeroed lease has no answers. */
+/* The latest answer of each member to this leader. A zeroed struct has no answers. */
 struct lease {
     struct lease_answer {
         uint64_t id;
@@ -36,8 +40,9 @@ void lease_answered(struct lease *lease, uint64_t id, uint64_t sent_ms, uint64_t
 uint64_t lease_until_ms(const struct lease *lease, const struct raft_configuration *configuration,
                         uint64_t self, uint64_t now_ms, uint64_t election_timeout_ms);
 
-/* Returns the latest time T such that a majority, including this node, has answered requests sent
- * at T or later. 0: none; UINT64_MAX for a sole voter. */
+/* Returns the last time at which this node is known to have been the leader: a majority has
+ * answered requests that were sent at that time or later. This node counts towards the majority.
+ * Returns 0 if there is no such time, and UINT64_MAX if this node is the only voter. */
 uint64_t lease_since_ms(const struct lease *lease, const struct raft_configuration *configuration,
                         uint64_t self);
 

@@ -3,23 +3,25 @@
  *     an unknown empty node                --> ADD, as a learner
  *     a learner that has caught up         --> PROMOTE
  *     a member at a new address            --> MOVE
- *     an empty node at the address of its
- *     silent former incarnation            --> REMOVE that, then ADD
+ *     a member that returns empty, at its
+ *     old address                          --> REMOVE its old Raft id once that is silent, then ADD
  *     a member whose state is damaged      --> REMOVE, so that it joins again
  *     an operator asks for it              --> REMOVE
  *
- * A Raft id is one incarnation of a node: incarnation << 16 | node id. A node that has lost its
- * data returns with a new one, because it does not know the votes and entries of the old.
+ * A Raft id is incarnation << 16 | node id. A node that has lost its data returns with a new
+ * *incarnation* number, because it has forgotten the votes and entries of its old Raft id.
  *
  * Each change adds, moves, promotes or removes one member, so that the old and the new majority
- * always share a voter. Nor is one member swapped for another in one change: while the number of
- * members stays the same, libraft tracks their progress by position, and would credit the new
- * member with its predecessor's log.
+ * always share a voter. No change swaps one member for another. While the number of members stays
+ * the same, libraft tracks their progress by position. It would therefore credit the new member
+ * with the old one's log.
  *
- * A member is removed only if the others include a majority that has the log, is up, and has been
- * heard from since the request. Otherwise a member that has just died could leave the cluster
- * without a majority until it returns. This is the only place where a member's copy of the data is
- * given up: one at a time, through the log, by a confirmed leader.
+ * A member is removed only if a majority remains without it. The members of that majority must have
+ * the log, be up, and have been heard from since the request. Otherwise one of them might just have
+ * died, and the cluster would have no majority until it returns.
+ *
+ * Such a removal is the only way in which a member's copy of the data is given up. So copies are
+ * given up one at a time, through the log, and by a leader that a majority has confirmed.
  *
  * All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_RAFT_MEMBERSHIP_H
@@ -65,8 +67,8 @@ int membership_admit(const struct membership *now, const struct replica_newcomer
 int membership_remove(const struct membership *now, uint32_t node_id, struct membership_change *ret,
                       struct error *error);
 
-/* Decides on a damaged member that asks to be removed. A majority of the current voters must be up
- * without it. Errors: ERR_NOT_FOUND, ERR_BUSY (too few are up). */
+/* Decides whether a damaged member may be removed at its own request. The other voters that are up
+ * must be a majority of all current voters. Errors: ERR_NOT_FOUND, ERR_BUSY (too few are up). */
 int membership_release(const struct membership *now, uint64_t raft_id,
                        struct membership_change *ret, struct error *error);
 

@@ -24,15 +24,17 @@
  * A recycled segment still holds old records. The seed and the chain keep them from being read as
  * the continuation of the new ones. Each header can also be checked alone.
  *
- * A *batch* is the records of one write, and is written only after the previous batch is synced. So
- * a bad record was once durable if a header of a later batch follows it, or any record in a later
- * segment. Such a record is *damaged*, and the node must not vote.
+ * A bad record is either damaged or torn, and the records after it show which. A *batch* is the
+ * records of one write. It is written only after the previous batch is synced. So a bad record must
+ * once have been durable if a header of a later batch follows it, or if a later segment has any
+ * record. Such a record is *damaged*, and the node must not vote.
  *
- * Without that proof, a bad record belongs to a torn write that was never acknowledged, and is
- * truncated. A MARK record is written after a pause, to provide the proof for the last batch.
+ * Any other bad record is *torn*: its write never finished, and was never acknowledged. The log is
+ * truncated there. When the log is idle, a MARK record is written as a further batch. Damage in the
+ * batch before it can then be recognised too.
  *
- * A record whose index is at or below the last one replaces all entries from that index on, so
- * truncation needs no operation of its own. Thread: any. */
+ * Truncation needs no kind of record of its own. A record may repeat an index that the log already
+ * has. It then replaces all entries from that index on. Thread: any. */
 #ifndef POSTOFFICE_RAFT_SEGMENT_H
 #define POSTOFFICE_RAFT_SEGMENT_H
 
@@ -95,8 +97,9 @@ struct segment_cursor {
     uint64_t chain;
     uint64_t offset;
     uint64_t bytes;
-    uint64_t written; /* The offset from which the file has only zeros. Only the reader uses it. */
-    uint32_t batch;   /* The batch number of the last record. */
+    /* The offset at which the file's data ends; only zeros follow. Only the reader uses it. */
+    uint64_t written;
+    uint32_t batch; /* The batch number of the last record. */
     bool batch_ended;
 };
 

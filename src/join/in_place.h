@@ -1,12 +1,12 @@
-/* in_place.h - decides whether a member that is behind gives up its state to make space for a copy.
+/* in_place.h - decides whether a lagging member deletes its state (log and store) to make space for
+ * a snapshot. If the disk cannot hold both, the steps are:
  *
- *     a snapshot fits only in place of the state --> the member marks the state as outdated
- *         --> it asks to leave --> the leader agrees once a majority has the log without it
- *         --> the member sets the state aside, and joins as an empty node
- *         --> a snapshot that covers the state begins to arrive --> the member deletes the state
+ *   1. The member marks its state as outdated, and asks to leave the cluster.
+ *   2. The leader agrees once a majority has the log without this member (membership_release()).
+ *   3. The member sets its state aside, and joins again as an empty node.
+ *   4. A snapshot begins to arrive. If it has all entries of the old state, that state is deleted.
  *
- * The leader's part is membership_release(), and outdated.h has the files.
- * All functions are pure. Thread: any. */
+ * outdated.h reads and writes the files for this. All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_JOIN_IN_PLACE_H
 #define POSTOFFICE_JOIN_IN_PLACE_H
 
@@ -24,13 +24,15 @@ struct in_place {
     uint64_t snapshot_bytes;
     uint64_t snapshot_index;
     uint64_t free_bytes;
-    /* The node has asked to join as an empty node, so `old` is the state that it has set aside. */
+    /* The node has left the cluster, and now asks to join as an empty node. `old` then describes
+     * the state that it has set aside. */
     bool has_left;
     unsigned other_voters; /* The number of voters besides this node, according to its own log. */
     struct state_id old;
     uint64_t old_bytes;   /* The space that deleting the old state would free. */
     bool is_same_cluster; /* The snapshot continues the log of the old state. */
-    /* The identity that the node's state had when it was marked as outdated. */
+    /* The identity of the state at the time when it was marked as outdated. Only that same state
+     * may be deleted. */
     struct state_id mark;
 };
 
@@ -47,8 +49,8 @@ enum in_place_step in_place_decide(const struct in_place *now);
 uint64_t in_place_needed_bytes(uint64_t snapshot_bytes);
 /* Returns whether the snapshot holds all log entries of the node's old state (`old`). */
 bool in_place_covers(const struct in_place *now);
-/* Returns whether `state` is still the state that was marked as outdated (`mark`). Returns false
- * once its log has grown. */
+/* Returns whether `state` is the state that was marked as outdated. `mark` is the identity that was
+ * recorded then. A state whose log has grown since no longer matches. */
 bool in_place_is_marked(struct state_id state, struct state_id mark);
 
 #endif

@@ -9,8 +9,8 @@
 
 #include "http/server/server.h"
 
-/* Starts a thread that serves the API's addresses, unless long_start_end() is called within a
- * second. A second call does nothing. */
+/* Starts a thread that waits one second, and then serves the API's addresses. If long_start_end()
+ * comes within that second, nothing is served. A second call does nothing. */
 void long_start_begin(struct http_options options);
 /* Stops serving the API's addresses, so that the node can listen on them. Does nothing unless
  * long_start_begin() was called. */

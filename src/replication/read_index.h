@@ -1,9 +1,9 @@
-/* read_index.h - finds out whether a follower has applied all that was acknowledged before a given
- * time (ReadIndex, section 6.4 of the Raft thesis).
+/* read_index.h - finds out whether a follower is up to date, that is, has applied every write that
+ * was acknowledged before a given time (ReadIndex, section 6.4 of the Raft thesis).
  *
- * The follower asks the leader for its applied index. Once it has applied as much, it is current as
- * of the time of the question. One question serves all requests that came before it, so
- * unauthenticated clients cannot overload the leader with questions.
+ * The follower asks for the leader's applied index, and waits until its own reaches that index. It
+ * is then up to date as of the time when it asked. One question serves all client requests that
+ * arrived before it. So unauthenticated clients cannot overload the leader with questions.
  *
  * No I/O. Thread: the loop. */
 #ifndef POSTOFFICE_REPLICATION_READ_INDEX_H
@@ -20,8 +20,8 @@ struct read_index {
     uint64_t asked_us;    /* When the leader was last asked for its applied index. */
     uint64_t answered_us; /* When this node sent the request that the leader answered last. */
     uint64_t index;       /* The leader's applied index in its last answer. */
-    /* This node has applied every write that the cluster acknowledged to a client before this
-     * time. */
+    /* The time as of which this node is up to date: it has applied every write that was
+     * acknowledged to a client before then. */
     uint64_t current_us;
 };
 

@@ -14,9 +14,10 @@ enum state_verdict {
     STATE_DISPUTED, /* The hashes differ, and none has a majority. */
 };
 
-/* Compares this node's state hashes (`own`) with those of `count` other voters that run the same
- * version. `voters` is the number of all voters, and `votes` says that this node is one of them.
- * *ret_index is set to the log index at which the hashes differ. */
+/* Compares this node's state hashes (`own`) with those of other voters (`others`). These `count`
+ * voters run the same version as this node. `voters` is the number of all voters in the cluster,
+ * and `votes` is true if this node is a voter. If the hashes differ, *ret_index is set to the log
+ * index of the difference. */
 enum state_verdict state_check(const struct state_marks *own, bool votes,
                                const struct state_marks *const *others, uint32_t count,
                                uint32_t voters, uint64_t *ret_index);

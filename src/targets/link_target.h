@@ -1,6 +1,6 @@
-/* link_target.h - a target that is a topic of another Postoffice. It joins the messages of a
- * request (storage/model/link_request.h), compresses them on a thread, and has an HTTP target send
- * them.
+/* link_target.h - delivers messages to a topic of another Postoffice cluster. Several messages are
+ * packed into one request (storage/model/link_request.h), which is compressed on a thread. An HTTP
+ * target then sends the request.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_LINK_TARGET_H
 #define POSTOFFICE_TARGETS_LINK_TARGET_H

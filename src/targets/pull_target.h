@@ -14,9 +14,9 @@
 
 struct pull_target;
 
-/* A pull_wake is called when the *demand* for a publisher's requests has changed, that is, the open
- * polls that could fetch them. It returns whether the publisher has messages to send. A pull_done
- * is called to answer a poll. */
+/* A pull_wake callback reports a change in the waiting polls that could fetch a publisher's
+ * requests. It returns whether the publisher has messages to send. A pull_done callback answers a
+ * poll. */
 typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
 typedef void (*pull_done)(void *context, struct pull_answer *answer);
 
@@ -26,7 +26,7 @@ void pull_target_attach_api(struct pull_target *target, pull_done done, void *co
 /* Drops all requests and polls. The memory is freed in the loop's next turn. */
 void pull_target_close(struct pull_target *target);
 
-/* ---- Delivery: as in struct delivery_port and struct delivery_target ---- */
+/* ---- Queueing requests, for the scheduler (see struct delivery_port and delivery_target) ---- */
 
 struct demand pull_target_demand(struct pull_target *target, uint32_t publisher_id,
                                  const struct publisher_options *options, struct slice topic);
@@ -37,13 +37,14 @@ void pull_target_send(struct pull_target *target, const struct target_port *port
 void pull_target_recall(struct pull_target *target, uint32_t publisher_id);
 void pull_target_cancel(struct pull_target *target, uint32_t publisher_id);
 
-/* ---- The API ---- */
+/* ---- Serving the receivers' polls, for the API ---- */
 
-/* Reports the delivery results that the poll carries, and then opens the poll. A result that
- * matches no fetched request gets `is_stale` set. Errors: those of pull_queue_poll(). */
+/* Handles a receiver's poll. A poll carries the results of the requests that the receiver has
+ * fetched earlier. These are reported first, and then the poll waits for new requests. A result
+ * that matches no fetched request gets `is_stale` set. Errors: those of pull_queue_poll(). */
 int pull_target_poll(struct pull_target *target, const struct pull_poll *poll, uint64_t ticket);
-/* Takes the queued requests that a poll gets as its answer, and writes them as the elements of a
- * JSON list. */
+/* Writes the answer to a poll. It takes the poll's requests from the queue, and writes each as an
+ * element of a JSON list. */
 void pull_target_write(struct pull_target *target, struct pull_answer *answer,
                        struct json_writer *json);
 /* Ends all polls, and lets no poll wait from now on. */

@@ -1,5 +1,5 @@
-/* client_internal.h - the parts of client.c that event_wait.c, client_pool.c and `forward` need
- * to run transfers of their own. Thread: main. */
+/* client_internal.h - the parts of client.c for callers that run their libcurl transfers
+ * themselves. These are event_wait.c, client_pool.c and the `forward` command. Thread: main. */
 #ifndef POSTOFFICE_CLI_CLIENT_INTERNAL_H
 #define POSTOFFICE_CLI_CLIENT_INTERNAL_H
 

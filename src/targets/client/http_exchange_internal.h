@@ -1,4 +1,5 @@
-/* http_exchange_internal.h - what the files of an exchange and its clients share. */
+/* http_exchange_internal.h - shared by the files http_exchange*.c and the HTTP clients
+ * (http_client.h). An *exchange* is one HTTP request and its response. */
 #ifndef POSTOFFICE_TARGETS_HTTP_EXCHANGE_INTERNAL_H
 #define POSTOFFICE_TARGETS_HTTP_EXCHANGE_INTERNAL_H
 
@@ -6,7 +7,7 @@
 
 enum { CONNECT_MS_MAX = 10 * 1000 };
 
-/* ---- http_exchange.c: the request and its response ---- */
+/* ---- Running a request, and reading its response (http_exchange.c) ---- */
 
 static inline struct http_exchange *http_exchange_of(struct curl_transfer *transfer)
 {
@@ -26,26 +27,27 @@ size_t http_exchange_on_body(char *bytes, size_t size, size_t count, void *argum
  * request was cancelled, or has ended without a whole response. */
 void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
 
-/* ---- http_exchange_handshake.c: sharing TLS handshakes among publishers ---- */
+/* ---- Making publishers take turns at TLS handshakes (http_exchange_handshake.c) ---- */
 
-/* Returns whether the request may open a new connection, with its TLS handshake, now. If not, the
- * request must be postponed.
+/* Asks whether the request may open a new connection and begin its TLS handshake now. If it returns
+ * false, the caller must postpone the request.
  *
- * If libcurl sends the request, it may reuse a connection instead. So this is then called only when
- * libcurl asks for a new socket. */
+ * For a request that libcurl sends, call it only when libcurl asks for a new socket. libcurl may
+ * reuse a connection instead, which needs no handshake. */
 bool http_exchange_begin_handshake(struct http_exchange *exchange);
 void http_exchange_end_handshake(struct http_exchange *exchange);
 void http_exchange_count_handshake(const struct http_exchange *exchange, bool is_resumed);
-/* Stops the HTTP client's work on a request, which then waits until its TLS handshake may begin. */
+/* Stops work on a request that may not begin its TLS handshake yet. The request then waits for its
+ * turn. */
 void http_exchange_postpone(struct http_exchange *exchange);
 /* Continues a postponed request. If it can neither begin a handshake nor reuse an idle connection,
  * it is postponed again and keeps its place in the queue. */
 void http_exchange_resume(struct http_exchange *exchange);
-/* Lets the first postponed request try to reuse a connection that has become idle, so that it needs
- * no handshake. */
+/* Tells the first postponed request that a connection has become idle. The request tries to reuse
+ * that connection, which would save its handshake. */
 void http_exchange_offer_connection(const struct handshake_share *share);
 
-/* ---- http_exchange_result.c: the result ---- */
+/* ---- Working out a request's result (http_exchange_result.c) ---- */
 
 /* Returns whether the response's status is 2xx. */
 bool http_exchange_succeeds(const struct http_exchange *exchange);
@@ -56,11 +58,11 @@ bool http_exchange_is_refused(const struct http_exchange *exchange);
  * must wait. */
 void http_exchange_finish(struct http_exchange *exchange, enum request_end end);
 
-/* ---- http_exchange_error.c: the texts of errors ---- */
+/* ---- Describing errors (http_exchange_error.c) ---- */
 
 /* These two return the error text of a failed request. The text is static, or is stored in the
- * exchange. Use the second if the proxy could not be reached, or has refused with the HTTP status
- * `refusal`. */
+ * exchange. http_exchange_proxy_text() is for a proxy that was unreachable or has refused the
+ * request. `refusal` is the proxy's HTTP status; 0: there was none. */
 const char *http_exchange_failure_text(struct http_exchange *exchange, enum request_end end);
 const char *http_exchange_proxy_text(struct http_exchange *exchange, enum request_end end,
                                      long refusal);
