@@ -79,7 +79,8 @@ struct http_server {
     void *done_context;
 };
 
-/* dispatch.c */
+/* ---- Routing and checking requests (dispatch.c) ---- */
+
 /* Finds the route, checks the request and calls its handler. */
 void dispatch(struct request *request);
 /* Calls the handler, or forwards the request, once it has passed the checks. */
@@ -87,11 +88,12 @@ void dispatch_admitted(struct request *request);
 /* Calls the handler again for a request that has waited for a leader. The checks of dispatch() are
  * not repeated. */
 void dispatch_again(struct request *request);
-/* Repeats the checks of dispatch() for a request that has already passed them, as soon as this node
- * has caught up with the leader. */
+/* Runs the checks of dispatch() again for a request that has passed them before. The checks begin
+ * once this node has caught up with the leader. */
 void dispatch_readmit(struct request *request);
 
-/* request.c, for client.c and forwarded.c, which create requests */
+/* ---- Beginning and ending requests, for client.c and forwarded.c (request.c) ---- */
+
 /* Sets the members of the request that follow from its method, target and header fields. The caller
  * has set the fields. */
 void request_begin(struct request *request, struct slice method, struct slice target);
@@ -107,14 +109,15 @@ void request_give_up(struct request *request);
 bool request_drop_if_left(struct request *request);
 void request_close(struct request *request);
 
-/* answer.c */
+/* ---- Logging and inspecting answers (answer.c) ---- */
+
 /* Logs and counts the request. `is_gone` says that its client has left, and does not get this
  * status. */
 void request_answered(struct request *request, int status, bool is_gone);
 
-/* Returns whether the body is the answer to a batch (NDJSON), and one of its lines contains the
- * text `json`. The status does not show failed lines, as it is 200 even then. Text that a client
- * has supplied cannot match, because its quotes are escaped. */
+/* Returns whether `body` is the answer to a batch (NDJSON) and contains the text `json`. Use it to
+ * find failed lines, because the status of a batch is 200 even if lines have failed. Text from a
+ * client cannot match by accident, because its quotes are escaped. */
 bool answer_has_in_line(const char *type, struct slice body, const char *json);
 
 #endif

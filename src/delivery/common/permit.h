@@ -1,10 +1,12 @@
 /* permit.h - lets another thread decide whether a dispatched request may still go out, without
  * asking the loop.
  *
- * Each pipeline has an *issuer*, and each of its requests carries a *permit*. A permit is valid
- * until its deadline, unless the issuer revokes it or a Retry-After holds the publisher back.
- * Whenever a permit lets a request go, pipeline_admit() would too, which the simulation checks. So
- * each new reason to hold a request back must revoke its permit.
+ * Each pipeline has an *issuer*, which gives each of the pipeline's requests a *permit*. A permit
+ * is valid until its deadline. It becomes invalid earlier if the issuer revokes it, or if a
+ * Retry-After holds the publisher back.
+ *
+ * A permit must never allow a request that pipeline_admit() would refuse. The simulation checks
+ * this rule. So if you add a reason to hold a request back, revoke the request's permit too.
  *
  * Times are wall-clock milliseconds. */
 #ifndef POSTOFFICE_DELIVERY_PERMIT_H
@@ -53,9 +55,9 @@ bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
  * empty. */
 bool permit_take_token(const struct permit *permit, uint64_t now_ms);
 
-/* Makes all permits of the issuer invalid until permit_issuer_resume(). Call it when a response has
- * a Retry-After, and resume once the loop knows of that response. Only the loop can decide whether
- * the Retry-After holds the whole publisher back. */
+/* Makes all permits of the issuer invalid until permit_issuer_resume(). Call it as soon as a
+ * response has a Retry-After. Only the loop can decide whether that header holds the whole
+ * publisher back. So resume after the loop has handled the response. */
 void permit_issuer_suspend(struct permit_issuer *issuer);
 void permit_issuer_resume(struct permit_issuer *issuer);
 
