@@ -36,8 +36,8 @@ struct serializer {
     struct encoder *out;
     size_t size;         /* When measuring, the encoded size of the fields so far, in bytes. */
     struct arena *arena; /* Holds the arrays that are read. */
-    /* The error with which reading has failed. If reading has failed and this is 0, the input is
-     * malformed. */
+    /* The error code of a failed read. It stays 0 if the input is merely malformed, so use
+     * serializer_result() to check for failure. */
     int error;
 };
 
@@ -182,7 +182,7 @@ void *serialize_items(struct serializer *s, const void *items, uint32_t count, s
 /* Serializes `count` numbers, but not the count itself. An array that was read is never NULL. */
 void serialize_u64_array(struct serializer *s, const uint64_t **numbers, uint32_t count);
 
-/* ---- Functions that are made from a description ---- */
+/* ---- Macros that define a record's encoder and decoder ---- */
 
 /* Casts away `const`, so that a constant record can be written or measured. */
 static inline void *serialize_const(const void *record)

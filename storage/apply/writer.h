@@ -54,20 +54,22 @@ struct writer_waiter {
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
-/* Returns whether the disk has space for one more entry of this size. If not, the writer commits,
- * measures the free space again, and calls `wake`. Thread: the one that calls writer_push(). */
+/* Returns whether the disk has space for one more entry of this size. If it returns false, the
+ * writer commits, measures the free space again, and calls `wake`, so that the caller can ask
+ * again. Thread: the one that calls writer_push(). */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
-/* Returns whether waiting for a commit cannot free enough space: writer_admits() has refused the
- * last entry, although free space was measured after all earlier entries. Thread: the one that
- * calls writer_push(). */
+/* Returns whether the disk is really too full for the entry that writer_admits() has just refused.
+ * Returns false if earlier entries are still to be committed and measured, because the entry may
+ * fit after that. Thread: the one that calls writer_push(). */
 bool writer_lacks_space(const struct writer *writer);
-/* Tells the writer whether space is short. If it is, no commit waits longer than BOUND_COMMIT_MS,
- * because only a commit frees pages and segments of the log. Any thread. */
+/* Tells the writer whether disk space is short. While it is, the writer commits even small changes
+ * within BOUND_COMMIT_MS. Only a commit frees the store's pages and the log's segments. Any
+ * thread. */
 void writer_need_space(struct writer *writer, bool needs);
 
-/* Queues an entry. If nobody awaits its result, as on a follower, it is applied at the end of the
- * round together with later ones, so that an idle node does not wake a thread for each entry.
- * Thread: a single producer. */
+/* Queues an entry to be applied. Set `awaited` if somebody waits for the result: the writer then
+ * wakes at once. Otherwise, as on a follower, the entry may wait until the round ends. That saves
+ * an idle node from waking the thread for each entry. Thread: a single producer. */
 void writer_push(struct writer *writer, struct writer_item *item, bool awaited);
 /* Applies the queued entries now. Any thread. */
 void writer_hurry(struct writer *writer);
@@ -80,8 +82,9 @@ void writer_take_done(struct writer *writer, struct queue_items *to);
  * fails, and the reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
-/* Returns whether a read that begins now sees all entries that were applied at least
- * BOUND_LOCAL_READ_AGE_MS before `asked_ms`. If not, the writer commits soon. Any thread. */
+/* Returns whether the committed state is fresh enough for a read that was requested at `asked_ms`.
+ * It is fresh enough if it lacks no change that was BOUND_LOCAL_READ_AGE_MS old at that time. If it
+ * is not, the writer commits soon. Any thread. */
 bool writer_refresh(struct writer *writer, uint64_t asked_ms);
 
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
@@ -99,13 +102,13 @@ struct writer_statistics {
     uint64_t disk_total_bytes;
     /* The bytes that the store can still take before a commit fails. */
     uint64_t left_bytes;
-    /* The size of the entries applied since free space was last measured. */
+    /* The size of the applied entries that the figures of free space above do not include yet. */
     uint64_t unmeasured_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */
     struct state_hash state_hash; /* The state hash at the end of the writer's last round. */
-    /* The state hashes at recent fixed log indexes, for members to compare. They are updated at the
-     * end of each round. */
+    /* The state hashes at some recent log indexes. All members choose the same indexes, so that
+     * they can compare their states. The hashes are updated at the end of each round. */
     struct state_marks marks;
 };
 /* Returns the writer's statistics. Any thread. */
@@ -113,8 +116,10 @@ struct writer_statistics writer_statistics(struct writer *writer);
 /* Counts a backup or snapshot that begins (1) or ends (-1). Thread: any. */
 void writer_count_copy(struct writer *writer, int change);
 /* Returns the latest measurement of each publisher's and topic's traffic, or NULL if there is no
- * new one. The caller frees it. Each call also asks the writer for the next measurement, so a
- * result covers the time between the two previous calls. Thread: any. */
+ * new one. The caller frees it.
+ *
+ * Each call asks the writer to measure again, and the next call returns that measurement. So the
+ * results lag by one call. Thread: any. */
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
 /* Returns the index of the last log entry that the store has committed and synced. Any thread. */
 uint64_t writer_durable_index(const struct writer *writer);

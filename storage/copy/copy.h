@@ -46,10 +46,11 @@ int copy_send_backup(struct view *view, uint64_t created_ms, struct backup_optio
 
 /* The report at the end of a copy that was made of a damaged store. */
 struct copy_salvage {
-    /* The number of records that could not be read. It is 0 if the damage has hit only records that
-     * were already deleted. */
+    /* The number of records that the sender could not read. It can be 0, because the damage may
+     * have hit only deleted records. */
     uint64_t unreadable;
-    /* The state hash of the records that were sent. It replaces the hash in the copy's header. */
+    /* The state hash of the records that were actually sent. The receiver checks this hash instead
+     * of the one in the copy's header. */
     struct state_hash hash;
 };
 
@@ -74,8 +75,9 @@ const struct copy_head *copy_loader_head(const struct copy_loader *loader);
 /* Returns the salvage report if the stream has ended and was made of a damaged store; otherwise
  * NULL. */
 const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader);
-/* Checks that the records of an ended stream can be decoded, and that the sender could read all of
- * its records. If not, it returns ERR_CORRUPT, but a store can still be made from the stream. */
+/* Checks the records after the stream has ended. Returns ERR_CORRUPT if a record cannot be decoded,
+ * or if the sender had to leave out unreadable records. A store can be made from the stream despite
+ * that error. */
 int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
 /* Returns the ids of the encryption keys that the records so far need. The result lives as long as

@@ -20,7 +20,8 @@ struct damage {
     atomic_bool claimed; /* A thread has begun to write the error in `first`. */
     atomic_bool found;   /* The error in `first` is completely written. */
     struct error first;
-    /* A repair is urgent: some damage is outside the messages, in a place that can be repaired. */
+    /* The store should be repaired soon. It is set for repairable damage to anything but the
+     * messages themselves, such as an index. */
     atomic_bool urgent;
     /* LMDB's own structure of pages is damaged, so sound records may be out of reach. */
     atomic_bool in_pages;
@@ -44,8 +45,9 @@ static inline bool damage_is_repairable(enum database database)
 void damage_note(struct damage *damage, const struct error *error);
 /* Returns whether damage was noted, and the first error in *ret_first, which may be NULL. */
 bool damage_found(const struct damage *damage, struct error *ret_first);
-/* Returns whether an unreadable record is lost for good. Readers then go on without it. Otherwise
- * they fail, and leave the work to another member or to the repair. */
+/* Returns whether an unreadable record is lost for good, for example because no other member has a
+ * copy. If so, readers skip the record. If not, they return an error, because another member or a
+ * repair can still provide the record. */
 bool damage_is_final(const struct damage *damage);
 
 #endif

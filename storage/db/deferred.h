@@ -1,8 +1,11 @@
 /* deferred.h - writes that wait in memory while a commit is under way.
  *
- * A transaction that is being committed takes no more writes. What is applied meanwhile is
- * collected here, in order, and written to the next transaction. The list holds plain records, and
- * operations that must read the store but whose result is already known (machine_write_deferred()).
+ * A transaction takes no more writes while it is being committed. Writes that are applied meanwhile
+ * are collected in this list, in order. machine_write_deferred() later writes them to the next
+ * transaction.
+ *
+ * An item is either a plain record or an operation that must read the store before it writes. Such
+ * an operation can wait because the command's result is already known.
  * Thread: the store's writer. */
 #ifndef POSTOFFICE_STORAGE_DEFERRED_H
 #define POSTOFFICE_STORAGE_DEFERRED_H

@@ -1,14 +1,16 @@
-/* inbox_delay.h - when a webhook of an inbox with a delay is due.
+/* inbox_delay.h - computes when a webhook is due, if its inbox delays webhooks.
  *
- * Scheduled messages get their positions by due time, and then by id. So webhooks with a key keep
- * their order under two conditions: none is due before an earlier one, and none skips the schedule
- * while an earlier one is in it. Three rules ensure that:
+ * A delayed webhook is stored as a scheduled message. Scheduled messages get their positions in the
+ * order of due time, and then of id. Webhooks with a key must keep their order. So such a webhook
+ * must not be due before an earlier one, nor bypass the schedule while an earlier one waits there.
+ * Three rules ensure that:
  *
  * - The delay counts from the log's clock, which a new leader cannot set back.
- * - When the delay gets shorter, apply stores the latest due time so far in the inbox's
+ * - When a user shortens the delay, apply stores the latest due time so far in the inbox's
  *   `not_before_ms`. No later webhook with a key is due before that time. The leader proposes no
- *   webhook while the change of the delay is in flight.
- * - From then on, a webhook without a delay still goes through the schedule while others are in it.
+ *   webhook until the change of the delay is applied.
+ * - After such a change, a webhook with a key is scheduled even if it has no delay, as long as
+ *   other messages wait in the schedule.
  *
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_INBOX_DELAY_H
@@ -16,13 +18,15 @@
 
 #include "model.h"
 
-/* Returns the time from which a webhook's delay counts. That is the later of the leader's clock
- * (`own_ms`) and the log's clock, unless the log's clock has jumped far ahead. */
+/* Returns the time from which a webhook's delay counts: the later of the leader's clock (`own_ms`)
+ * and the log's clock (`log_ms`). If the log's clock has jumped far ahead, it returns `own_ms`.
+ * That keeps webhooks from waiting until the real time has caught up. */
 uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
 
-/* Returns the webhook's due time, to store in its `schedule_ms`; 0: it is due at once. Set
- * `others_wait` if the topic may still have a scheduled message that is due by
- * inbox_delay_soonest_ms(). */
+/* Returns the webhook's due time, for its `schedule_ms`; 0: it is due at once.
+ *
+ * `others_wait` keeps the webhook from overtaking earlier messages. Set it if the topic's schedule
+ * may still hold a message that is due by inbox_delay_soonest_ms(). */
 uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,
                             uint64_t start_ms, bool others_wait);
 

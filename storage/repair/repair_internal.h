@@ -28,7 +28,8 @@ bool repair_has(struct repair *repair, enum database database, struct key key);
 /* Writes the record, unless the key exists. */
 int repair_add(struct repair *repair, enum database database, struct key key, struct slice content);
 
-/* The stand-in for a publisher's progress record that was lost. Its `next` is 0. */
+/* The placeholder that replaces a publisher's lost progress record. Later steps of the repair
+ * recognize it because its `next` is 0. */
 extern const struct progress repair_lost_progress;
 
 /* Repairs topics, publishers and tokens. Call it before machine_load(). */
@@ -45,8 +46,8 @@ int repair_deliveries(struct repair *repair);
 
 /* Copies the undamaged records to a new store, on which the other steps then work. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);
-/* Corrects flipped bits in place, in the open store, as the alternative to repair_copy(). Errors:
- * ERR_CORRUPT if there is other damage. */
+/* Corrects flipped bits directly in the open store. It is used instead of repair_copy() when there
+ * is no space for a copy. Errors: ERR_CORRUPT if there is other damage. */
 int repair_correct(struct repair *repair, const char *directory);
 
 #endif

@@ -36,9 +36,9 @@ struct message_query {
     /* The name of a site that the message has come through, or several such names in a row, with
      * "/" between them. */
     struct slice site;
-    /* The two halves of the id that a message had in the cluster where it was published, to find it
-     * after it has arrived over a link. Both its public id in that cluster and the origin id under
-     * which it was sent (provenance.h) match. */
+    /* The upper and lower half of an id, to find a message that has arrived over a link. The id may
+     * be the message's public id in the cluster where it was published. It may also be the id under
+     * which the link sent it, which can differ (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
@@ -70,9 +70,9 @@ struct message_page {
     struct search_cursor next; /* The cursor of the next page. Its id is 0 if there is none. */
     /* The page has ended early, because of the query's `looks_max` or spent(). */
     bool cut;
-    /* The time of arrival that the search has reached. All newer messages were examined, or all
-     * older ones with oldest_first. In a search by processed time, this is a processed time. 0: all
-     * messages were examined. */
+    /* How far the search has come, as a time of arrival; 0: all messages were examined. The search
+     * has examined all newer messages, or all older ones with `oldest_first`. A search by processed
+     * time gives a processed time here. */
     uint64_t searched_ms;
 };
 

@@ -12,16 +12,17 @@
 #include "storage/db/record.h"
 #include "storage/db/run.h"
 
-/* What one run contributes to the totals in `pack`, and whether it is listed in `thin`. It is
- * zeroed if the run is not a block, or does not exist. */
+/* One block's share of the bookkeeping: its sizes, which are summed up in the table `pack`, and
+ * whether the table `thin` lists it. The struct is zeroed for a run that is missing or not a
+ * block. */
 struct block_account {
     uint64_t message_bytes;
     uint64_t block_bytes;
     bool thin;
 };
 
-/* Returns what a run contributes to the tables `pack` and `thin`. `left` is the size in bytes of
- * its messages that have not been removed. */
+/* Returns a run's sizes, and whether it should be compressed again. `left` is the size in bytes of
+ * the run's messages that are not removed. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
 /* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
@@ -36,8 +37,8 @@ int packing_advance(struct transaction *transaction, uint64_t next_id, struct er
 int packing_account(struct transaction *transaction, uint64_t first_id, struct block_account before,
                     struct block_account after, struct error *error);
 
-/* Finds the first block at or after this message id that waits to be packed again (a thin block).
- * Errors: ERR_END. */
+/* Finds the next block that waits to be compressed again, beginning at the message id `id`. Errors:
+ * ERR_END. */
 int packing_next_thin(struct transaction *transaction, uint64_t id, uint64_t *ret_first_id,
                       struct error *error);
 

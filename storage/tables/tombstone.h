@@ -24,8 +24,8 @@ struct tombstone {
     uint64_t id;
     uint64_t hash;
 };
-/* Returns the tombstone for a message whose id in this cluster is, or was, `id`. If the message
- * leaves over a link and comes back over another, it still gives the same tombstone. */
+/* Returns a message's tombstone. `id` is the id that the message has, or once had, in this cluster.
+ * A message that has left over a link and come back gets the same tombstone as before. */
 struct tombstone tombstone_of(uint64_t id, const struct message *message);
 
 /* Adds tombstones. That is fastest if they are sorted by id. Overwrites `scratch`. */

@@ -16,7 +16,8 @@ void ledger_record_grant(struct world *world, const struct command *command,
                          const struct entry *entry, struct arena *arena);
 void ledger_record_unpark(struct world *world, const struct command *command,
                           const struct entry *entry, struct arena *arena);
-/* Records a command that begins retries (INTENT), or that takes open deliveries back (WITHDRAW). */
+/* Records that retries are now in flight (an INTENT command), or that deliveries in flight were
+ * taken back (a WITHDRAW command). */
 void ledger_record_positions(struct world *world, const struct command *command, uint64_t index,
                              struct arena *arena);
 void ledger_delete_publisher(struct world *world, uint32_t id, uint64_t index);

@@ -30,12 +30,14 @@ struct link {
     size_t count;
     size_t capacity;
     struct request *filling;
-    /* What the centre has stored, by publisher and position. Bit 0 stands for the original
-     * delivery, and bit n for the replay with id n. */
+    /* Which copies of each message the receiving cluster has stored, by publisher and position. Bit
+     * 0 is the original delivery, and bit n is the copy from the replay with id n. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
-    /* For each publisher, the highest position that the receiving cluster has got in order. */
+    /* For each publisher, the highest position that has arrived, not counting replays and manual
+     * retries. */
     uint64_t last[PUBLISHERS_MAX + 1];
-    /* For each publisher and position, `index` of the last struct request that delivered it. */
+    /* When each message was last delivered, by publisher and position. The value is the sender's
+     * log index at that time (`index` in struct request). */
     uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
     bool has_lost;
@@ -48,8 +50,8 @@ void link_carry(struct link *link, struct request *request, uint64_t ms);
 void link_run_both(struct link *link, uint64_t ms);
 void link_settle_both(struct link *link);
 
-/* Sets the centre back to an earlier state, so that it loses messages, and checks what the site
- * then sends again. Call it once the simulation has come to rest. */
+/* Tests the recovery from a loss: sets the receiving cluster back to an earlier state, and checks
+ * what the sending cluster sends again. Call it once the simulation is idle. */
 void link_lose(struct link *link);
 
 #endif
