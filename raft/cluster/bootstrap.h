@@ -26,8 +26,8 @@
 enum { BOOTSTRAP_MESSAGE_BYTES = 25 };
 
 struct bootstrap {
-    /* The hash of the list of initial members, by which the nodes check that they have the same
-     * list. A node that sends 0 is not checked. */
+    /* The hash of the list of initial members. Nodes compare it to check that they have the same
+     * list. A node that already had a log sends 0, which matches any list. */
     uint64_t list;
     uint64_t log_id; /* The id of this node's log; 0: it has no log yet. */
     uint32_t node_id;

@@ -67,8 +67,9 @@ int membership_admit(const struct membership *now, const struct replica_newcomer
 int membership_remove(const struct membership *now, uint32_t node_id, struct membership_change *ret,
                       struct error *error);
 
-/* Decides whether a damaged member may be removed at its own request. The other voters that are up
- * must be a majority of all current voters. Errors: ERR_NOT_FOUND, ERR_BUSY (too few are up). */
+/* Decides whether a damaged member may be removed at its own request. A voter may go only if enough
+ * other voters are up. They must form a majority of all voters, counting the one that leaves.
+ * Errors: ERR_NOT_FOUND, ERR_BUSY (too few are up). */
 int membership_release(const struct membership *now, uint64_t raft_id,
                        struct membership_change *ret, struct error *error);
 

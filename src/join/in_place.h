@@ -30,9 +30,9 @@ struct in_place {
     unsigned other_voters; /* The number of voters besides this node, according to its own log. */
     struct state_id old;
     uint64_t old_bytes;   /* The space that deleting the old state would free. */
-    bool is_same_cluster; /* The snapshot continues the log of the old state. */
-    /* The identity of the state at the time when it was marked as outdated. Only that same state
-     * may be deleted. */
+    bool is_same_cluster; /* The snapshot comes from the cluster to which the old state belongs. */
+    /* The identity that was recorded when the state was marked as outdated. The old state may be
+     * deleted only if it still has this identity. */
     struct state_id mark;
 };
 
@@ -49,8 +49,8 @@ enum in_place_step in_place_decide(const struct in_place *now);
 uint64_t in_place_needed_bytes(uint64_t snapshot_bytes);
 /* Returns whether the snapshot holds all log entries of the node's old state (`old`). */
 bool in_place_covers(const struct in_place *now);
-/* Returns whether `state` is the state that was marked as outdated. `mark` is the identity that was
- * recorded then. A state whose log has grown since no longer matches. */
+/* Returns whether `state` is still the state that was marked as outdated. `mark` is the identity
+ * that was recorded with that mark. Returns false if the state's log has grown since. */
 bool in_place_is_marked(struct state_id state, struct state_id mark);
 
 #endif

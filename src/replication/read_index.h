@@ -17,11 +17,12 @@ enum { READ_INDEX_INTERVAL_US = 5000 };
 
 struct read_index {
     bool is_asking;
-    uint64_t asked_us;    /* When the leader was last asked for its applied index. */
-    uint64_t answered_us; /* When this node sent the request that the leader answered last. */
-    uint64_t index;       /* The leader's applied index in its last answer. */
-    /* The time as of which this node is up to date: it has applied every write that was
-     * acknowledged to a client before then. */
+    uint64_t asked_us; /* When the leader was last asked for its applied index. */
+    /* The `asked_us` of the last question that the leader has answered. It is not the time of the
+     * answer. */
+    uint64_t answered_us;
+    uint64_t index; /* The leader's applied index in its last answer. */
+    /* This node has applied every write that was acknowledged to a client before this time. */
     uint64_t current_us;
 };
 

@@ -14,10 +14,10 @@
 
 struct pull_target;
 
-/* A pull_wake callback reports a change in the waiting polls that could fetch a publisher's
- * requests. It returns whether the publisher has messages to send. A pull_done callback answers a
- * poll. */
+/* Called when the polls that could fetch this publisher's requests have changed, for example
+ * because a new poll has arrived. Returns whether the publisher has messages to send. */
 typedef bool (*pull_wake)(void *context, uint32_t publisher_id);
+/* Called when a poll has ended, and must be answered. */
 typedef void (*pull_done)(void *context, struct pull_answer *answer);
 
 struct pull_target *pull_target_new(uv_loop_t *loop, uint32_t polls_max);
@@ -50,8 +50,9 @@ void pull_target_write(struct pull_target *target, struct pull_answer *answer,
 /* Ends all polls, and lets no poll wait from now on. */
 void pull_target_stop(struct pull_target *target);
 
-/* Returns the wall-clock time since which nobody has polled for the publisher's requests. Returns 0
- * unless the receiver has been away long enough to count as absent (pull_queue.h). */
+/* Returns since when nobody has polled for the publisher's requests, by the wall clock. Returns 0
+ * if the receiver does not count as absent yet; a short pause between polls is normal
+ * (pull_queue.h). */
 uint64_t pull_target_absent_ms(struct pull_target *target, uint32_t publisher_id);
 const struct pull_queue *pull_target_queue(const struct pull_target *target);
 

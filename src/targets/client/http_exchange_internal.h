@@ -43,8 +43,8 @@ void http_exchange_postpone(struct http_exchange *exchange);
 /* Continues a postponed request. If it can neither begin a handshake nor reuse an idle connection,
  * it is postponed again and keeps its place in the queue. */
 void http_exchange_resume(struct http_exchange *exchange);
-/* Tells the first postponed request that a connection has become idle. The request tries to reuse
- * that connection, which would save its handshake. */
+/* Offers a connection that has become idle to the first request that waits for a handshake. If the
+ * request can reuse the connection, it needs no handshake. */
 void http_exchange_offer_connection(const struct handshake_share *share);
 
 /* ---- Working out a request's result (http_exchange_result.c) ---- */

@@ -51,8 +51,9 @@ void linger_note_closed(struct lingering *linger, uint64_t since_ms, uint64_t no
 /* Notes a failure of the host. The connections that are idle now are not kept beyond their
  * keep-alive time, because they may lead to a server (such as a Kubernetes pod) that has failed. */
 void linger_note_failure(struct lingering *linger, uint64_t now_ms);
-/* Keeps no connection open beyond its keep-alive time for LINGER_PAUSE_MS. Call it when such a
- * connection has lost a request or has blocked a new connection. */
+/* Switches lingering off for LINGER_PAUSE_MS: connections then close at their keep-alive time. Call
+ * it when a lingering connection has lost a request, or has kept the server from accepting a new
+ * connection. */
 void linger_pause(struct lingering *linger, uint64_t now_ms);
 
 #endif
