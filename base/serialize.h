@@ -36,8 +36,8 @@ struct serializer {
     struct encoder *out;
     size_t size;         /* When measuring, the encoded size of the fields so far, in bytes. */
     struct arena *arena; /* Holds the arrays that are read. */
-    /* The error code of a failed read. It stays 0 if the input is merely malformed, so use
-     * serializer_result() to check for failure. */
+    /* The error code of a failed read. Malformed input does not set this member. So check for
+     * failure with serializer_result(), which covers both cases. */
     int error;
 };
 
@@ -174,9 +174,11 @@ void serialize_fixed(struct serializer *s, void *array, size_t size);
 /* Serializes the number of items in an array as one byte. More than `capacity` is malformed, and is
  * read as 0. */
 void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
-/* Returns the array whose `count` items the caller serializes next. When writing, that is `items`;
- * when reading, it is a zeroed array in the arena. Returns NULL if reading has already failed, or
- * if the input is too short for `count` items of at least `encoded_min` bytes each. */
+/* Prepares an array of `count` items, which the caller then serializes one by one. When writing, it
+ * returns `items`. When reading, it returns a new zeroed array in the arena.
+ *
+ * Returns NULL if reading has already failed, or if the input is too short for `count` items.
+ * `encoded_min` is the smallest size of an encoded item, in bytes. */
 void *serialize_items(struct serializer *s, const void *items, uint32_t count, size_t item_size,
                       size_t encoded_min);
 /* Serializes `count` numbers, but not the count itself. An array that was read is never NULL. */

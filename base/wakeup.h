@@ -12,14 +12,15 @@
 #include <uv.h>
 
 struct wakeup {
-    uv_poll_t poll; /* The poll handle, whose `data` is the context of woken(). */
+    /* The libuv handle that watches `fd`. Its `data` holds the argument for woken(). */
+    uv_poll_t poll;
     int fd;
     atomic_bool pending;
     void (*woken)(void *context);
 };
 
-/* Opens the wakeup, after which the loop calls woken() for wakeup_send(). Returns 0, or an error of
- * libuv. */
+/* Opens the wakeup. From now on, wakeup_send() makes the loop call woken(). Returns 0, or an error
+ * of libuv. */
 int wakeup_open(uv_loop_t *loop, struct wakeup *wakeup, void (*woken)(void *context),
                 void *context);
 /* Closes the wakeup. Other threads must have made their last call of wakeup_send(); calls from the

@@ -33,8 +33,8 @@ struct writer_item {
     uint64_t index;
     struct slice entry;
     void *context; /* The caller's own pointer. */
-    /* The results of the entry's commands, which the writer sets, and the arena that holds them.
-     * The caller closes the arena. */
+    /* The memory for `results`, which the caller closes. The writer sets `results` and `count`,
+     * with one result for each command of the entry. */
     struct arena arena;
     struct command_result *results;
     uint32_t count;
@@ -48,9 +48,12 @@ struct writer_waiter {
         struct writer_waiter *waiter); /* Called on any thread, possibly inside writer_wait(). */
 };
 
-/* Starts the thread, which calls `wake` when writer_take_done() has new results, the durable index
- * has risen, or the writer has failed. It borrows the store until writer_stop(), and measures the
- * free space at `directory`. */
+/* Starts the writer's thread. The writer borrows the store until writer_stop(), and measures the
+ * free space at `directory`. The thread calls `wake` in these cases:
+ *
+ * - writer_take_done() has new results.
+ * - writer_durable_index() has risen.
+ * - The writer has failed. */
 struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
                             void *context);
 
@@ -58,9 +61,9 @@ struct writer *writer_start(struct store *store, const char *directory, void (*w
  * writer commits, measures the free space again, and calls `wake`, so that the caller can ask
  * again. Thread: the one that calls writer_push(). */
 bool writer_admits(struct writer *writer, size_t entry_bytes);
-/* Returns whether the disk is really too full for the entry that writer_admits() has just refused.
- * Returns false if earlier entries are still to be committed and measured, because the entry may
- * fit after that. Thread: the one that calls writer_push(). */
+/* Tells why writer_admits() has just refused an entry. True means that the disk is really too full.
+ * False means that earlier entries must first be committed and measured; the entry may fit after
+ * that. Thread: the one that calls writer_push(). */
 bool writer_lacks_space(const struct writer *writer);
 /* Tells the writer whether disk space is short. While it is, the writer commits even small changes
  * within BOUND_COMMIT_MS. Only a commit frees the store's pages and the log's segments. Any
@@ -82,9 +85,9 @@ void writer_take_done(struct writer *writer, struct queue_items *to);
  * fails, and the reader then sees an older state. Any thread. */
 void writer_wait(struct writer *writer, struct writer_waiter *waiter);
 
-/* Returns whether the committed state is fresh enough for a read that was requested at `asked_ms`.
- * It is fresh enough if it lacks no change that was BOUND_LOCAL_READ_AGE_MS old at that time. If it
- * is not, the writer commits soon. Any thread. */
+/* Returns whether the last commit is recent enough for a read that was requested at `asked_ms`. The
+ * read must see every change that was at least BOUND_LOCAL_READ_AGE_MS old at that time. If the
+ * result is false, the writer commits soon. Any thread. */
 bool writer_refresh(struct writer *writer, uint64_t asked_ms);
 
 /* Returns 0, or the error that ended the thread: the node must stop. Any thread. */
@@ -102,7 +105,8 @@ struct writer_statistics {
     uint64_t disk_total_bytes;
     /* The bytes that the store can still take before a commit fails. */
     uint64_t left_bytes;
-    /* The size of the applied entries that the figures of free space above do not include yet. */
+    /* The size of the entries that were applied but are not measured yet. The figures of free space
+     * above do not include them. */
     uint64_t unmeasured_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     uint32_t copies;              /* Backups and snapshots that are being read. */

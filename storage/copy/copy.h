@@ -46,11 +46,11 @@ int copy_send_backup(struct view *view, uint64_t created_ms, struct backup_optio
 
 /* The report at the end of a copy that was made of a damaged store. */
 struct copy_salvage {
-    /* The number of records that the sender could not read. It can be 0, because the damage may
-     * have hit only deleted records. */
+    /* The number of records that the sender could not read. A damaged store may still report 0, if
+     * the damage has hit only deleted records. */
     uint64_t unreadable;
-    /* The state hash of the records that were actually sent. The receiver checks this hash instead
-     * of the one in the copy's header. */
+    /* The state hash of the records that were actually sent. The hash in the copy's header also
+     * covers the unreadable records, so the receiver checks this one instead. */
     struct state_hash hash;
 };
 
@@ -75,9 +75,9 @@ const struct copy_head *copy_loader_head(const struct copy_loader *loader);
 /* Returns the salvage report if the stream has ended and was made of a damaged store; otherwise
  * NULL. */
 const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader);
-/* Checks the records after the stream has ended. Returns ERR_CORRUPT if a record cannot be decoded,
- * or if the sender had to leave out unreadable records. A store can be made from the stream despite
- * that error. */
+/* Checks whether the copy is free of damage. Call it after the stream has ended. Returns
+ * ERR_CORRUPT if a record cannot be decoded, or if the sender could not read some records. Even
+ * then, the loader can still make a store from the copy. */
 int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
 /* Returns the ids of the encryption keys that the records so far need. The result lives as long as

@@ -15,13 +15,13 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* A zeroed struct means that no damage was found. */
+/* The damage that was found in one store. A zeroed struct means none. */
 struct damage {
     atomic_bool claimed; /* A thread has begun to write the error in `first`. */
     atomic_bool found;   /* The error in `first` is completely written. */
     struct error first;
-    /* The store should be repaired soon. It is set for repairable damage to anything but the
-     * messages themselves, such as an index. */
+    /* The store should be repaired soon. The flag is set if a repair can mend the damage, as with a
+     * damaged index. Damage to the messages themselves does not set it. */
     atomic_bool urgent;
     /* LMDB's own structure of pages is damaged, so sound records may be out of reach. */
     atomic_bool in_pages;
@@ -35,7 +35,8 @@ static inline bool damage_is_in_message(enum database database)
     return database == DATABASE_MESSAGE || database == DATABASE_CHUNK;
 }
 
-/* Returns whether a store can be repaired after losing any record of this database (repair.h). */
+/* Returns whether a repair can make up for any lost record of this database (repair.h). It cannot
+ * for `meta` and `global`. */
 static inline bool damage_is_repairable(enum database database)
 {
     return database != DATABASE_META && database != DATABASE_GLOBAL;

@@ -28,8 +28,9 @@ enum deferred_kind {
     /* New positions of a topic. The key is the topic's id, and the value is an array of struct
      * log_pair. */
     DEFERRED_POSITIONS,
-    /* A call of idempotency_forget(). The key is an idempotency key. The value holds the request's
-     * time and the age at which keys expire. */
+    /* The removal of expired idempotency keys, by idempotency_forget(). The item's key is one
+     * idempotency key to remove. Its value holds the request's time, and the age at which keys
+     * expire. */
     DEFERRED_FORGETTING
 };
 

@@ -1,12 +1,12 @@
 /* read_ahead.h - asks the kernel for the pages that a scan will need.
  *
- * The kernel's own read-ahead is off. It follows the order of the file, in which the pages of all
- * databases are mixed, and it makes each lookup read up to megabytes.
+ * The kernel's own read-ahead is turned off. It would follow the order of the file, where the pages
+ * of all databases are mixed. It would also make each lookup read up to megabytes.
  *
- * This module follows the B-tree instead. When a thread reads neighbouring records of a database
- * from the disk, it requests the next leaves and values in that direction. Only for a scan that
- * skips many messages does it follow the order of the file. All this is only advice to the kernel,
- * and changes no result.
+ * This module follows the B-tree instead. It notices when a thread reads neighbouring records from
+ * the disk. It then requests the next leaves and values in the same direction. The exception is a
+ * scan that skips many messages: for such a scan, the module follows the order of the file. The
+ * requests are only advice to the kernel, and change no result.
  *
  * Messages that lie more than 128 KiB apart cost a read each. A backup takes one read for each 20
  * to 50 KiB while the store is new, whatever the device's read-ahead. As retention replaces the

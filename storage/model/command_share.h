@@ -1,20 +1,20 @@
-/* command_share.h - bounds the work of one log entry, because no other entry is applied meanwhile.
+/* command_share.h - limits the work of applying one log entry, because all later entries must wait.
  *
- * Each kind of command has its own bound:
+ * Each kind of command is limited in its own way:
  *
- * - Messages, grants, outcomes, and all other commands that list what they change, are bounded by
- *   the entry's size. An entry holds BOUND_ENTRY_BYTES_TARGET, plus one more command, because a
- *   request is never split.
- * - Making room in a full topic, and releasing scheduled messages, are bounded by budgets that
- *   apply keeps for each entry (struct entry_spending).
- * - Retention, purges, replays and packing work in bounded steps, and the leader has only one step
- *   of each in flight.
- * - A takeover is bounded by the number of open positions, and happens once in a term.
- * - A user's request that walks through a topic's publishers, replays or runs has a cost in
- *   *shares*. The proposer closes an entry once its commands add up to ENTRY_SHARES.
+ * - Some commands list all that they change, such as messages, grants and outcomes. The entry's
+ *   size limits their work. An entry holds BOUND_ENTRY_BYTES_TARGET. It may exceed that by one
+ *   command, because a request is never split.
+ * - Making room in a full topic has a budget for each entry. So has releasing scheduled messages
+ *   (struct entry_spending).
+ * - Retention, purges, replays and compression work in small steps. The leader has only one step of
+ *   each in flight.
+ * - A new leader's takeover handles only the deliveries in flight, and happens once in a term.
+ * - Some requests of users walk through a topic's publishers, replays or stored messages. Each has
+ *   a cost, which is measured in *shares*. An entry is full at ENTRY_SHARES.
  *
- * A change to one message is always made at all publishers of its topic at once, however many
- * they are.
+ * A change to one message is never split. It is made at all publishers of the message's topic at
+ * once, however many they are.
  * Thread: any. */
 #ifndef POSTOFFICE_STORAGE_MODEL_COMMAND_SHARE_H
 #define POSTOFFICE_STORAGE_MODEL_COMMAND_SHARE_H

@@ -23,14 +23,16 @@
  * That keeps webhooks from waiting until the real time has caught up. */
 uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
 
-/* Returns the webhook's due time, for its `schedule_ms`; 0: it is due at once.
+/* Returns the webhook's due time, for its `schedule_ms`; 0: it is due at once. `start_ms` comes
+ * from inbox_delay_start_ms().
  *
- * `others_wait` keeps the webhook from overtaking earlier messages. Set it if the topic's schedule
- * may still hold a message that is due by inbox_delay_soonest_ms(). */
+ * Set `others_wait` if the topic's schedule may still hold a message that is due by
+ * inbox_delay_soonest_ms(). The flag keeps the webhook from overtaking that message. */
 uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,
                             uint64_t start_ms, bool others_wait);
 
-/* Returns the earliest time for which a message can be scheduled. */
+/* Returns the earliest due time that still puts a webhook into the schedule. A webhook that is due
+ * at `start_ms` itself would bypass the schedule. */
 static inline uint64_t inbox_delay_soonest_ms(uint64_t start_ms)
 {
     return start_ms + 1;

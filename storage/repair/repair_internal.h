@@ -21,7 +21,8 @@ struct repair {
  * names what was lost. */
 void repair_tell(struct repair *repair, const char *sentence, const char *subject, ...)
     __attribute__((format(printf, 3, 4)));
-/* Calls `visit` with a copy of each record, so that `visit` may write to the store. */
+/* The callback that repair_each() calls for each record of a database. It gets a copy of the
+ * record, so it may write to the store. */
 typedef int repair_visit(struct repair *repair, struct slice key, struct slice content);
 int repair_each(struct repair *repair, enum database database, repair_visit *visit);
 bool repair_has(struct repair *repair, enum database database, struct key key);

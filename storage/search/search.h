@@ -33,12 +33,15 @@ struct message_query {
     const struct search_term *terms;
     uint32_t term_count; /* The number of `terms`, at most BOUND_SEARCH_TERMS. */
     struct slice text;   /* Text that the payload must contain. */
-    /* The name of a site that the message has come through, or several such names in a row, with
-     * "/" between them. */
+    /* The name of a site (a sending cluster) from which the message must have come over a link.
+     * Several names, separated by "/", match sites that the message has passed one after
+     * another. */
     struct slice site;
-    /* The upper and lower half of an id, to find a message that has arrived over a link. The id may
-     * be the message's public id in the cluster where it was published. It may also be the id under
-     * which the link sent it, which can differ (provenance.h). */
+    /* The id that a message had in another cluster, to find it after it has arrived over a link.
+     * `origin_space` is the id's upper half, and `origin_id` the lower half.
+     *
+     * Two ids match: the message's public id where it was published, and the id under which the
+     * link sent it. The two can differ (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
     uint64_t received_from_ms;
@@ -68,11 +71,12 @@ struct message_page {
     struct message_view *messages;
     uint32_t count;
     struct search_cursor next; /* The cursor of the next page. Its id is 0 if there is none. */
-    /* The page has ended early, because of the query's `looks_max` or spent(). */
+    /* The page is not full, because the search has reached its limit of work (`looks_max` or
+     * spent() in the query). */
     bool cut;
-    /* How far the search has come, as a time of arrival; 0: all messages were examined. The search
-     * has examined all newer messages, or all older ones with `oldest_first`. A search by processed
-     * time gives a processed time here. */
+    /* The point in the messages' history that the search has reached; 0: all messages were
+     * examined. The search has examined all messages newer than this time, or all older ones with
+     * `oldest_first`. The value is a time of arrival, except in a search by processed time. */
     uint64_t searched_ms;
 };
 

@@ -12,9 +12,9 @@
 #include "storage/db/record.h"
 #include "storage/db/run.h"
 
-/* One block's share of the bookkeeping: its sizes, which are summed up in the table `pack`, and
- * whether the table `thin` lists it. The struct is zeroed for a run that is missing or not a
- * block. */
+/* What the tables `pack` and `thin` record about one block. `pack` adds up the two sizes over all
+ * blocks. `thin` lists the block if the flag is set. The struct is all zeros for a run that is
+ * missing or is not a block. */
 struct block_account {
     uint64_t message_bytes;
     uint64_t block_bytes;
@@ -25,7 +25,8 @@ struct block_account {
  * the run's messages that are not removed. */
 struct block_account block_account_of(const struct message_run *run, uint64_t left);
 
-/* Reads the row of `pack`, which is zeroed if nothing was ever packed. */
+/* Reads how far compression has come, and the total sizes of all blocks. The result is all zeros if
+ * nothing was ever compressed. */
 int packing_get(struct transaction *transaction, struct packing_row *ret_row, struct error *error);
 int packing_put(struct transaction *transaction, const struct packing_row *row,
                 struct error *error);

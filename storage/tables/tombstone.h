@@ -24,8 +24,9 @@ struct tombstone {
     uint64_t id;
     uint64_t hash;
 };
-/* Returns a message's tombstone. `id` is the id that the message has, or once had, in this cluster.
- * A message that has left over a link and come back gets the same tombstone as before. */
+/* Returns a message's tombstone. `id` is the message's id in this cluster. A message may leave over
+ * a link and come back; pass its former id then. The tombstone is the same as before the message
+ * left. */
 struct tombstone tombstone_of(uint64_t id, const struct message *message);
 
 /* Adds tombstones. That is fastest if they are sorted by id. Overwrites `scratch`. */

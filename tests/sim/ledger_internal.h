@@ -28,7 +28,8 @@ void ledger_record_room(struct world *world);
  * command. */
 bool ledger_record_topic(struct world *world, const struct command *command,
                          const struct command_result *result, uint64_t index);
-/* Notes that a message will be sent again, so that it may reach its receiver once more. */
+/* Forgets that a message has reached its receiver, because it is to be sent again. The next arrival
+ * then does not count as a duplicate. */
 void ledger_send_again(struct world *world, uint32_t publisher_id, uint64_t position);
 void ledger_record_replay_start(struct world *world, const struct command *command,
                                 const struct command_result *result);

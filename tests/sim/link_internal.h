@@ -36,8 +36,8 @@ struct link {
     /* For each publisher, the highest position that has arrived, not counting replays and manual
      * retries. */
     uint64_t last[PUBLISHERS_MAX + 1];
-    /* When each message was last delivered, by publisher and position. The value is the sender's
-     * log index at that time (`index` in struct request). */
+    /* The sender's log index at each message's last delivery, by publisher and position. It shows
+     * whether the link's target was changed after that delivery. */
     uint64_t sent_index[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     struct encoder taken; /* The numbers of the requests that the centre has stored, in order. */
     bool has_lost;

@@ -27,7 +27,7 @@ struct permit {
     uint64_t until_ms;
 };
 
-/* ---- On the loop ---- */
+/* ---- Issuing and revoking permits, only on the event loop's thread ---- */
 
 struct permit_issuer *permit_issuer_new(void);
 void permit_issuer_ref(struct permit_issuer *issuer);
@@ -47,7 +47,7 @@ void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t n
 /* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);
 
-/* ---- On any thread ---- */
+/* ---- Checking and suspending permits, on any thread ---- */
 
 /* Returns whether the request may go out now, apart from the rate limit. */
 bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
@@ -55,9 +55,11 @@ bool permit_is_valid(const struct permit *permit, uint64_t now_ms);
  * empty. */
 bool permit_take_token(const struct permit *permit, uint64_t now_ms);
 
-/* Makes all permits of the issuer invalid until permit_issuer_resume(). Call it as soon as a
- * response has a Retry-After. Only the loop can decide whether that header holds the whole
- * publisher back. So resume after the loop has handled the response. */
+/* Makes all permits of the issuer invalid until permit_issuer_resume().
+ *
+ * A sending thread calls it as soon as a response has a Retry-After header. That header may pause
+ * the whole publisher, but only the event loop can decide this. Resume once the loop has handled
+ * the response. */
 void permit_issuer_suspend(struct permit_issuer *issuer);
 void permit_issuer_resume(struct permit_issuer *issuer);
 

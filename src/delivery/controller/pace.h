@@ -36,14 +36,17 @@ struct pace {
     /* The rate that the target has accepted between two refusals, in requests a second. This rate
      * is measured, whereas a higher `base` is only a guess. */
     double proven;
-    /* The assumed burst size of the target's rate limiter, in requests. It grows whenever a guessed
-     * rate turns out to be too high. */
+    /* A guess at how many requests the target's rate limiter lets through in one burst. A burst
+     * makes the target's limit look higher than it is. The guess grows whenever an estimated rate
+     * turns out to be too high. */
     double burst;
     /* A score for the belief that sending too fast causes the refusals. Pacing stops when the score
      * falls below 0. */
     double trust;
-    /* The time at which the rising rate reaches twice `base`. While `base` is 0, the member has
-     * another meaning: the time from which pacing may begin again. */
+    /* The time at which the allowed rate will have risen to twice `base`.
+     *
+     * The member has a second use while pacing is off (`base` is 0). It is then the time from which
+     * pacing may begin again. */
     double knee_ms;
     /* The time between requests while the target refuses nearly all of them. */
     double wait_ms;
@@ -52,8 +55,9 @@ struct pace {
     /* When the current measurement began. A measurement (a run) lasts from one refusal to the
      * next. */
     uint64_t run_ms;
-    /* An offset that makes `sent - first` the number of requests accepted since `run_ms`. It begins
-     * as the number of the run's first request. Each request that is not accepted increments it. */
+    /* The value to subtract from `sent` to get the number of requests accepted since `run_ms`. At
+     * `run_ms` it is set to the number of the measurement's first request. It grows by one for each
+     * request that is not accepted. */
     uint32_t first;
     uint32_t sent; /* The number of the next request. */
 };
@@ -69,8 +73,8 @@ struct paced_request {
     /* How many of the messages in `others` were sent before this request. It is set only if this
      * request was refused. */
     uint32_t older;
-    /* The window (window.h) was more than half full when the request was sent. Only such a request
-     * can make the window grow. */
+    /* More than half of the allowed messages were in flight when the request was sent. Only such a
+     * request can raise that limit (window.h). */
     bool is_full;
     uint32_t duration_ms;
     uint32_t pause_ms; /* The response's Retry-After; 0: none. */
@@ -93,15 +97,16 @@ uint64_t pace_next_ms(const struct pace *pace, uint64_t now_ms);
 uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
-/* Notes `count` refusals that are no evidence of a rate limit. The pace stays as it is. The refused
- * requests just stop counting as accepted. */
+/* Leaves `count` refused requests out of the measurement, without changing the allowed rate. Call
+ * it for refusals that are no evidence of a rate limit. The requests would otherwise count as
+ * accepted. */
 void pace_overlook(struct pace *pace, uint32_t count);
 /* Notes a request that never went out, as when a Retry-After came while it was connecting.
  * Otherwise it would count as a request that the target accepted. */
 void pace_not_sent(struct pace *pace, uint32_t number, uint64_t sent_ms);
-/* Returns the `rate` argument for window_refused(), after the target has refused `request`. It is
- * the number of requests a second that the target is assumed to accept; 0: not known.
- * window_refused() uses it to rule out a concurrency limit that is too low to allow this rate. */
+/* Returns how many requests a second the target is assumed to accept; 0: not known. Call it after
+ * the target has refused `request`, and pass the result to window_refused(). That function guesses
+ * the target's limit of concurrent requests, and rejects a guess that is too low for this rate. */
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request);
 /* Forgets all that was measured, so that requests are not paced. */
 void pace_forget(struct pace *pace);

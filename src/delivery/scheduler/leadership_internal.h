@@ -24,8 +24,9 @@ struct leadership {
     struct scheduler *scheduler; /* The scheduler, which exists from PHASE_LOADING on. */
     /* The summed statistics of the schedulers from this node's earlier times as the leader. */
     struct scheduler_statistics before;
-    /* When a user last retried, discarded, replayed or erased messages during PHASE_LOADING; 0:
-     * never. */
+    /* When deliveries were last changed during PHASE_LOADING; 0: never. For example, a user has
+     * retried, discarded, replayed or erased messages. The loaded state may lack that change, so
+     * the pipelines read it again when loading ends. */
     uint64_t decided_ms;
     struct restrictions restrictions;
 };
