@@ -19,10 +19,14 @@ static bool votes(const struct raft_server *server)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* A new voter must have all entries before the one that promotes it. */
+/* A new voter must have all entries before the one that promotes it. But a later leader may have
+ * truncated entries that it had acknowledged to this one, which then cannot commit the promotion. */
 static void check_promoted(struct node *node, uint64_t raft_id, uint64_t index)
 {
     const struct node *promoted = world_machine(node->world, raft_id);
+    uint64_t term = replica_status(node->replica).term;
+    if (node->world->oracle.elected_term > term && promoted->disk.term > term)
+        return;
     if (promoted->disk.raft_id == raft_id && promoted->disk.durable.last < index - 1)
         oracle_violate(node->world,
                        "node %u makes node %u a voter, which has %lu of %lu "
