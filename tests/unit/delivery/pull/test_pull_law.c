@@ -2,7 +2,8 @@
  * larger of seconds_timeout and wait_seconds, plus ten seconds, for each worker or connection that has
  * failed. Its backoff, its order and a rate limit come on top.
  * A worker whose service answers 502 to 504, or keeps failing with another status, is avoided,
- * and healthy workers share a backlog. They get full batches from it, within max_in_flight.
+ * and healthy workers share a backlog. They get full batches from it, unless max_in_flight is used
+ * up and has no room for a spare batch.
  * A worker whose requests fail with 404 settles no deletion.
  *
  * The real scheduler, store and queue serve workers that are generated from a seed.
@@ -821,7 +822,8 @@ static bool fill_batches(uint64_t seed, enum rule_off off)
     uint32_t count = ONE_OF(run, 2, 3, WORKERS_MAX);
     bool holds = true;
     hides_demand = off == REST_GRANTED;
-    run->options.max_in_flight = count * max + ONE_OF(run, 0, 3, max, 100);
+    uint32_t spare = ONE_OF(run, 0, 3, max, 100);
+    run->options.max_in_flight = count * max + spare;
     world_publisher_with(&run->world, TOPIC, &run->options);
     world_publish(&run->world, TOPIC, 2 * TURNS * max);
     for (uint32_t i = 0; i < count; i++)
@@ -832,9 +834,12 @@ static bool fill_batches(uint64_t seed, enum rule_off off)
         worker->max = turn < CALM_TURN ? 1 + (uint32_t)world_random(&run->world, max) : max;
         take_turn(run, worker, 200);
         /* These are the messages that a crash leaves in doubt. */
-        assert_in_range(world_counts(&run->world, 1).open, 0, run->options.max_in_flight);
+        uint64_t open = world_counts(&run->world, 1).open;
+        assert_in_range(open, 0, run->options.max_in_flight);
         assert_true(!is_calm || worker->count > 0); /* It has waited for one grant at most. */
-        holds &= !is_calm || worker->count == max;
+        /* Ready requests count toward max_in_flight, which can then cut the next grant short. */
+        bool is_capped = spare < max && open == run->options.max_in_flight;
+        holds &= !is_calm || is_capped || worker->count == max;
     }
     if (!holds && off == ALL_RULES)
         print_error("seed %lu: a batch is not full\n", (unsigned long)seed);
@@ -846,6 +851,7 @@ static bool fill_batches(uint64_t seed, enum rule_off off)
 static void test_workers_get_full_batches_from_a_backlog(void **state)
 {
     (void)state;
+    assert_true(fill_batches(650421103, ALL_RULES)); /* Four short batches fill max_in_flight. */
     check_law(fill_batches, REST_GRANTED);
 }
 
