@@ -98,8 +98,8 @@ uint32_t pace_sent(struct pace *pace, uint64_t now_ms);
 void pace_succeeded(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms);
 /* Leaves `count` refused requests out of the measurement, without changing the allowed rate. Call
- * it for refusals that are no evidence of a rate limit. The requests would otherwise count as
- * accepted. */
+ * it for refusals that are no evidence of a rate limit. Without it, the measurement takes a sent
+ * request for an accepted one unless pace_refused() reports it. */
 void pace_overlook(struct pace *pace, uint32_t count);
 /* Notes a request that never went out, as when a Retry-After came while it was connecting.
  * Otherwise it would count as a request that the target accepted. */
