@@ -12,7 +12,7 @@ enum {
     RESERVED_THREADS = 4,
     PER_HTTP_THREAD = 6,
     PER_SENDER_THREAD = 10, /* Those of libuv, libcurl and c-ares. */
-    SPARE_PER_SENDER_THREAD = 1000,
+    SEVERAL_SENDERS_FROM = 16 * 1024,
     SENDER_THREADS_MAX = 8, /* By default. */
     SHARE_MIN = 8,
 };
@@ -24,14 +24,12 @@ static uint32_t least_for(uint32_t http_threads, uint32_t sender_threads)
            2 * SHARE_MIN;
 }
 
-/* Each further thread needs many spare descriptors. If sockets are scarce, each new connection closes
- * an idle one, and many threads open them so fast that none lasts until its next request. */
-static uint32_t default_sender_threads(uint32_t http_threads, rlim_t limit)
+/* If sockets are scarce, each new connection closes an idle one. Several threads would open them so
+ * fast that few last until their next request. */
+static uint32_t default_sender_threads(rlim_t limit)
 {
-    uint32_t least = least_for(http_threads, 1);
     uint32_t processors = processors_count();
-    rlim_t affordable = 1 + (limit > least ? limit - least : 0) / SPARE_PER_SENDER_THREAD;
-    return (uint32_t)MIN(MIN(processors, SENDER_THREADS_MAX), affordable);
+    return limit < SEVERAL_SENDERS_FROM ? 1 : MIN(processors, SENDER_THREADS_MAX);
 }
 
 static rlim_t raise_limit(void)
@@ -47,9 +45,8 @@ int descriptors_divide(const struct settings *settings, struct descriptors *ret_
                        struct error *error)
 {
     rlim_t limit = raise_limit();
-    uint32_t sender_threads = settings->sender_threads != 0
-                                  ? settings->sender_threads
-                                  : default_sender_threads(settings->http_threads, limit);
+    uint32_t sender_threads =
+        settings->sender_threads != 0 ? settings->sender_threads : default_sender_threads(limit);
     uint32_t least = least_for(settings->http_threads, sender_threads);
     if (limit < least)
         return error_set(error, ERR_INVALID,
