@@ -115,7 +115,7 @@ def gate(authority, request):
         ([], 0, min(len(os.sched_getaffinity(0)), 8)),
         (["taskset", "-c", str(min(os.sched_getaffinity(0)))], 0, 1),
         (["prlimit", "--nofile=224"], 0, 1),
-        (["prlimit", "--nofile=1024"], 0, 1),
+        (["prlimit", "--nofile=4096"], 0, 1),
         ([], 16, 16),
     ],
     ids=["all cores", "one core", "the least open files", "few open files", "the flag"],
@@ -143,6 +143,41 @@ def test_a_metric_shows_each_threads_busy_time(new_node, receiver):
     after = busy_seconds(node)
     assert len(after) == 2 and sum(after) > sum(before)
     assert all(new >= old for old, new in zip(before, after))
+
+
+# ---- Memory ----
+
+BURST, BURST_BYTES, HOSTS = 40, 900_000, 24
+
+
+def send_burst(node, topic):
+    """All its requests are in flight at once, each with its own copy of the payload."""
+    together = threading.Barrier(BURST)
+
+    def serve(connection, _number):
+        with connection.makefile("rb") as stream:
+            read_request(stream)
+        with contextlib.suppress(threading.BrokenBarrierError):
+            together.wait(2)
+        connection.sendall(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n")
+
+    with contextlib.closing(RawReceiver(serve)) as host:
+        node.topic(topic)
+        urls = [f"{host.url}/{number}" for number in range(BURST)]
+        publishers = [node.publisher(url, topic, body_format="cloudevents")["id"] for url in urls]
+        node.publish("x" * BURST_BYTES, topic)
+        for publisher in publishers:
+            node.wait_backlog(publisher)
+
+
+@pytest.mark.release_only("the sanitizer keeps freed memory")
+def test_threads_do_not_keep_the_memory_of_all_their_bursts(new_node):
+    node = new_node("--sender-threads=16")
+    before = node.anonymous_kib()
+    for number in range(HOSTS):
+        send_burst(node, f"t{number}")
+    most = before + 8 * BURST * BURST_BYTES // 1024
+    wait_until(lambda: node.anonymous_kib() < most, "the memory is given back")
 
 
 # ---- What must not go out ----
