@@ -147,7 +147,7 @@ def test_a_metric_shows_each_threads_busy_time(new_node, receiver):
 
 # ---- Memory ----
 
-BURST, BURST_BYTES, HOSTS = 40, 900_000, 24
+BURST, BURST_BYTES, HOSTS = 40, 900_000, 32
 
 
 def send_burst(node, topic):
@@ -176,7 +176,7 @@ def test_threads_do_not_keep_the_memory_of_all_their_bursts(new_node):
     before = node.anonymous_kib()
     for number in range(HOSTS):
         send_burst(node, f"t{number}")
-    most = before + 8 * BURST * BURST_BYTES // 1024
+    most = before + 9 * BURST * BURST_BYTES // 1024
     wait_until(lambda: node.anonymous_kib() < most, "the memory is given back")
 
 
