@@ -65,6 +65,7 @@ static bool sticks_out(const char *name)
                                         "compression.enabled",
                                         "compression.saved_bytes",
                                         "compression.waiting_messages",
+                                        "inbox_requests.without_key",
                                         NULL};
     return !terminal_is_output() && is_listed(name, newer);
 }

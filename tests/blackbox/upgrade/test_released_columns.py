@@ -108,10 +108,12 @@ def test_new_columns_come_after_the_released_ones():
 
 @needs_released
 def test_new_fields_do_not_move_the_values_of_released_ones():
-    released = tables_of(f"{FOLDER}/1.0.0/postoffice", LISTS_OF_FIELDS, offsets_of)
     today = tables_of(BINARY, LISTS_OF_FIELDS, offsets_of)
-    for command, offsets in released.items():
-        assert {field: today[command].get(field) for field in offsets} == offsets, command
+    for version in since("1.0.0"):
+        released = tables_of(f"{FOLDER}/{version}/postoffice", LISTS_OF_FIELDS, offsets_of)
+        for command, offsets in released.items():
+            now = {field: today[command].get(field) for field in offsets}
+            assert now == offsets, f"{version}, {command}"
 
 
 if __name__ == "__main__":
