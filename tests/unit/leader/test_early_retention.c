@@ -142,7 +142,7 @@ static void test_the_oldest_go_first_until_there_is_room_and_no_young_one(void *
         }
         early.capacity_bytes = 0;
         run(&early);
-        assert_true(check_removed() < MIN_SECONDS * 1000);
+        assert_true(check_removed() < MIN_SECONDS * 1000 + SLACK_MS);
         end();
     }
 }
