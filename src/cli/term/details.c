@@ -66,6 +66,7 @@ static bool sticks_out(const char *name)
                                         "compression.saved_bytes",
                                         "compression.waiting_messages",
                                         "inbox_requests.without_key",
+                                        "secrets.waiting_records",
                                         NULL};
     return !terminal_is_output() && is_listed(name, newer);
 }
