@@ -2,29 +2,21 @@
 
 #include <sys/param.h>
 
+/* Each late handshake adds LATE_MS, so it takes a hundred a second to keep the threads taking turns.
+ * LATE_MS_MAX bridges a busy server's pauses. */
+enum { LATE_MS = 10, LATE_MS_MAX = 500 };
+
 void handshake_pace_init(struct handshake_pace *pace)
 {
     *pace = (struct handshake_pace){0};
     pthread_mutex_init(&pace->mutex, NULL);
 }
 
-/* Forgets the handshakes that are no longer recent. */
-static void advance(struct handshake_pace *pace, uint64_t now_ms)
-{
-    while (pace->now_ms < now_ms && pace->recent_count > 0) {
-        uint32_t *begun = &pace->begun[++pace->now_ms % HANDSHAKE_RECENT_MS];
-        pace->recent_count -= *begun;
-        *begun = 0;
-    }
-    pace->now_ms = MAX(pace->now_ms, now_ms);
-}
-
 uint64_t handshake_pace_book_turn(struct handshake_pace *pace, uint64_t now_ms)
 {
     uint64_t turn_ms = now_ms;
     pthread_mutex_lock(&pace->mutex);
-    advance(pace, now_ms);
-    if (pace->recent_count >= HANDSHAKE_PACE_FROM) {
+    if (pace->unfinished_count >= HANDSHAKE_PACE_FROM && now_ms < pace->late_until_ms) {
         turn_ms = MAX(now_ms, pace->last_turn_ms + HANDSHAKE_PACE_GAP_MS);
         pace->last_turn_ms = turn_ms;
     }
@@ -32,23 +24,26 @@ uint64_t handshake_pace_book_turn(struct handshake_pace *pace, uint64_t now_ms)
     return turn_ms;
 }
 
-uint64_t handshake_pace_begin(struct handshake_pace *pace, uint64_t now_ms)
+uint64_t handshake_pace_begin(struct handshake_pace *pace)
 {
     pthread_mutex_lock(&pace->mutex);
-    advance(pace, now_ms);
-    uint64_t began_ms = pace->now_ms;
-    pace->begun[began_ms % HANDSHAKE_RECENT_MS]++;
-    pace->recent_count++;
+    uint64_t number = pace->begun_count++;
+    pace->unfinished_count++;
     pthread_mutex_unlock(&pace->mutex);
-    return began_ms;
+    return number;
 }
 
-void handshake_pace_end(struct handshake_pace *pace, uint64_t began_ms)
+void handshake_pace_note_success(struct handshake_pace *pace, uint64_t number, uint64_t now_ms)
 {
     pthread_mutex_lock(&pace->mutex);
-    if (pace->now_ms < began_ms + HANDSHAKE_RECENT_MS) {
-        pace->begun[began_ms % HANDSHAKE_RECENT_MS]--;
-        pace->recent_count--;
-    }
+    if (pace->begun_count - number >= HANDSHAKE_PACE_FROM)
+        pace->late_until_ms = MIN(MAX(pace->late_until_ms, now_ms) + LATE_MS, now_ms + LATE_MS_MAX);
+    pthread_mutex_unlock(&pace->mutex);
+}
+
+void handshake_pace_end(struct handshake_pace *pace)
+{
+    pthread_mutex_lock(&pace->mutex);
+    pace->unfinished_count--;
     pthread_mutex_unlock(&pace->mutex);
 }

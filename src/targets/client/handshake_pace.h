@@ -1,11 +1,11 @@
 /* handshake_pace.h - keeps all threads together from beginning TLS handshakes much faster than the
  * servers finish them; without I/O.
  *
- * Each unfinished handshake holds a socket and large buffers. So while HANDSHAKE_PACE_FROM recent
- * ones are unfinished, the threads take turns, and together begin about as many as one thread can.
+ * Each unfinished handshake holds a socket and large buffers. So while HANDSHAKE_PACE_FROM are
+ * unfinished and others keep finishing late, the threads take turns, and together begin about as
+ * many as one thread can. A handshake is late if HANDSHAKE_PACE_FROM more have begun meanwhile.
  *
- * A handshake is recent for a second. Older ones do not count, because targets that hang would
- * otherwise slow down the others until their time-out.
+ * Targets that hang finish none, so they do not slow down the others.
  * Times are milliseconds that never run back. Thread: any. */
 #ifndef POSTOFFICE_TARGETS_HANDSHAKE_PACE_H
 #define POSTOFFICE_TARGETS_HANDSHAKE_PACE_H
@@ -16,26 +16,27 @@
 enum {
     HANDSHAKE_PACE_FROM = 512,
     HANDSHAKE_PACE_GAP_MS = 2, /* The time between two turns. */
-    HANDSHAKE_RECENT_MS = 1000,
 };
 
 /* The members are private. */
 struct handshake_pace {
     pthread_mutex_t mutex;
-    uint64_t now_ms;       /* The latest time that any thread has passed in. */
-    uint64_t last_turn_ms; /* The latest turn that a thread has booked. */
-    uint32_t recent_count; /* The number of unfinished recent handshakes. */
-    /* The numbers of unfinished recent handshakes, by the millisecond in which they began. */
-    uint32_t begun[HANDSHAKE_RECENT_MS];
+    uint64_t begun_count;      /* The number of all handshakes so far. */
+    uint32_t unfinished_count; /* The number of handshakes that have not ended. */
+    uint64_t late_until_ms;    /* The time until which the servers count as late. */
+    uint64_t last_turn_ms;     /* The latest turn that a thread has booked. */
 };
 
 void handshake_pace_init(struct handshake_pace *pace);
 
-/* Books a turn for the caller's next handshake, and returns its time. That is `now_ms` if few
- * handshakes are unfinished. */
+/* Books a turn for the caller's next handshake, and returns its time. That is `now_ms` unless the
+ * threads take turns. */
 uint64_t handshake_pace_book_turn(struct handshake_pace *pace, uint64_t now_ms);
-/* Counts a handshake that begins. Returns the time to pass to handshake_pace_end(). */
-uint64_t handshake_pace_begin(struct handshake_pace *pace, uint64_t now_ms);
-void handshake_pace_end(struct handshake_pace *pace, uint64_t began_ms);
+/* Counts a handshake that begins, and returns its number. */
+uint64_t handshake_pace_begin(struct handshake_pace *pace);
+/* Notes that the server has finished the handshake with this number. */
+void handshake_pace_note_success(struct handshake_pace *pace, uint64_t number, uint64_t now_ms);
+/* Counts a handshake that ends, with or without success. */
+void handshake_pace_end(struct handshake_pace *pace);
 
 #endif

@@ -74,6 +74,7 @@ static void serve(struct world *world, uint64_t now_ms)
         struct request *request = world->begun[setting->hanging + world->ended_count];
         if (now_ms < request->began_ms + setting->latency_ms)
             return;
+        handshake_share_note_success(&request->handshake, now_ms);
         handshake_share_end(request->share, &request->handshake);
         world->ended_count++;
     }
@@ -138,26 +139,23 @@ static void test_each_thread_gets_its_part_of_the_pace_at_slow_servers(void **st
     }
 }
 
-static void test_handshakes_that_hang_soon_stop_slowing_the_others(void **state)
+static void test_handshakes_that_hang_do_not_slow_the_others(void **state)
 {
     (void)state;
-    const struct setting setting = {.threads = 4, .server_rate = 10000, .hanging = 1024};
-    assert_int_equal(run(setting).last_second_total, 4000);
+    for (uint64_t first = random_seed(1), seed = first; seed < first + SEEDS; seed++) {
+        uint64_t random = seed;
+        struct setting setting = {.threads = 1 + random_below(&random, THREADS_MAX),
+                                  .server_rate = 10000};
+        setting.hanging = random_below(&random, 2 * setting.threads * RUN_MS);
+        assert_int_equal(run(setting).last_second_total, 1000 * setting.threads);
+    }
 }
 
-static void test_a_handshake_that_ends_late_is_not_taken_for_a_recent_one(void **state)
+static void test_a_few_late_handshakes_hardly_slow_the_others(void **state)
 {
-    struct handshake_pace pace;
     (void)state;
-    for (uint64_t age_ms = HANDSHAKE_RECENT_MS - 2; age_ms < HANDSHAKE_RECENT_MS + 2; age_ms++) {
-        handshake_pace_init(&pace);
-        uint64_t began_ms = handshake_pace_begin(&pace, 7);
-        (void)handshake_pace_begin(&pace, 7 + age_ms);
-        handshake_pace_end(&pace, began_ms);
-        assert_int_equal(pace.recent_count, 1);
-        (void)handshake_pace_book_turn(&pace, 7 + age_ms + HANDSHAKE_RECENT_MS);
-        assert_int_equal(pace.recent_count, 0);
-    }
+    const struct setting setting = {.threads = 4, .server_rate = 5};
+    assert_true(run(setting).last_second_total >= 3600);
 }
 
 int main(void)
@@ -165,8 +163,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unfinished_handshakes_stay_few_and_keep_the_servers_busy),
         cmocka_unit_test(test_each_thread_gets_its_part_of_the_pace_at_slow_servers),
-        cmocka_unit_test(test_handshakes_that_hang_soon_stop_slowing_the_others),
-        cmocka_unit_test(test_a_handshake_that_ends_late_is_not_taken_for_a_recent_one),
+        cmocka_unit_test(test_handshakes_that_hang_do_not_slow_the_others),
+        cmocka_unit_test(test_a_few_late_handshakes_hardly_slow_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
