@@ -59,15 +59,10 @@ static void escape_name(struct encoder *out, const char *name)
 /* Scripts may cut at a column, so a long name that is newer than they are must not move it. */
 static bool sticks_out(const char *name)
 {
-    static const char *const newer[] = {"ca_certificate_expires_at",
-                                        "store_used_bytes",
-                                        "store_limit_bytes",
-                                        "compression.enabled",
-                                        "compression.saved_bytes",
-                                        "compression.waiting_messages",
-                                        "inbox_requests.without_key",
-                                        "secrets.waiting_records",
-                                        NULL};
+    static const char *const newer[] = {
+        "ca_certificate_expires_at",  "store_used_bytes",        "store_limit_bytes",
+        "compression.enabled",        "compression.saved_bytes", "compression.waiting_messages",
+        "inbox_requests.without_key", "secrets.waiting_records", NULL};
     return !terminal_is_output() && is_listed(name, newer);
 }
 
