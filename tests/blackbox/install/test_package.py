@@ -156,13 +156,14 @@ def test_its_life(system, package, receiver, tmp_path):
 
 def test_a_cluster_of_three(system, package):
     """As docs/cluster.md says: two files on each machine, and the lines under "A
-    cluster"."""
+    cluster". The settings file also asks for a key for stored secrets."""
     systems = [system, DebianSystem([], like=system), DebianSystem([], like=system)]
     try:
         names = "".join(f"10.1.0.{number} node{number}.example\n" for number in (1, 2, 3))
         system.become_switch("10.1.0.1")
         folder = system.tree / "root"
         system.run("sh", "-c", "head -c 32 /dev/urandom | base64 > /root/secret")
+        system.run("sh", "-c", "head -c 32 /dev/urandom | base64 > /root/secrets-key")
         for number, each in enumerate(systems, 1):
             install(each, package)
             if number == 1:
@@ -170,10 +171,10 @@ def test_a_cluster_of_three(system, package):
                 token = system.run(*create.split()).split()[-1]
             else:
                 each.plug_in(system, f"10.1.0.{number}")
-            for file in ("secret", "tokens"):
+            for file in ("secret", "secrets-key", "tokens"):
                 if each is not system:
                     shutil.copy(folder / file, each.tree / "root")
-            place = "install -o postoffice -m 600 secret tokens /etc/postoffice"
+            place = "install -o postoffice -m 600 secret secrets-key tokens /etc/postoffice"
             each.run("sh", "-c", f"cd /root && {place}")
             with (each.tree / "etc" / "hosts").open("a") as hosts:
                 hosts.write(names)
@@ -194,6 +195,7 @@ def test_a_cluster_of_three(system, package):
 
         wait_until(lambda: [members(each) for each in systems] == [3, 3, 3], "all are members")
         system.run(*client, "topic", "create", "orders", "--origin-host=example.com")
+        wait_until(lambda: "secrets.key" in system.run(*client, "status"), "it has a key")
         systems[1].run("systemctl", "stop", "postoffice")
         assert systems[2].run(*client, "send", "--topic=orders", "1").strip() == "1"
     finally:
