@@ -198,7 +198,9 @@ def test_a_forwarded_request_may_take_more_than_a_minute(network, wired):
 
 
 @slow
+@pytest.mark.parametrize("network", ["cubic"], indirect=True)
 def test_the_answer_to_a_forwarded_request_may_take_more_than_a_minute(network, wired):
+    """BBR can starve the other connections in this direction too."""
     identity = wired.wait_leader().publish("x" * 900_000)["id"]
     follower = wired.followers()[0]
     wired.wait_agreement()
