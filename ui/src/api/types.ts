@@ -1688,7 +1688,12 @@ export interface components {
             seconds_retry?: number | null;
             /** @description The longest delay between retries. Default: 3600. For a link it is 30. */
             retry_max_seconds?: number | null;
-            /** @description Messages per request, for Pub/Sub and links. Default: 100. For a link it is 1000. */
+            /**
+             * @description Sends the messages that are ready in one request, as a JSON array or as JSON lines. Default: `none`.
+             * @enum {string|null}
+             */
+            batch?: "none" | "array" | "lines" | "" | null;
+            /** @description Messages per request, for `batch`, Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
             /** @description Maximum number of concurrent requests. Default: 16. */
             max_in_flight?: number | null;
@@ -1703,6 +1708,8 @@ export interface components {
             description?: string | null;
             /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
             expire_after_seconds?: number | null;
+            /** @description Time for which messages gather. Only the latest of each ordering key is then sent. Needs `ordering`. Default: none. */
+            collapse_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
@@ -1804,7 +1811,12 @@ export interface components {
             seconds_retry?: number | null;
             /** @description The longest delay between retries. Default: 3600. For a link it is 30. */
             retry_max_seconds?: number | null;
-            /** @description Messages per request, for Pub/Sub and links. Default: 100. For a link it is 1000. */
+            /**
+             * @description Sends the messages that are ready in one request, as a JSON array or as JSON lines. Default: `none`.
+             * @enum {string|null}
+             */
+            batch?: "none" | "array" | "lines" | "" | null;
+            /** @description Messages per request, for `batch`, Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
             /** @description Maximum number of concurrent requests. Default: 16. */
             max_in_flight?: number | null;
@@ -1819,6 +1831,8 @@ export interface components {
             description?: string | null;
             /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
             expire_after_seconds?: number | null;
+            /** @description Time for which messages gather. Only the latest of each ordering key is then sent. Needs `ordering`. Default: none. */
+            collapse_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
             dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
@@ -2015,6 +2029,8 @@ export interface components {
             seconds_retry: number;
             /** Format: int64 */
             retry_max_seconds: number;
+            /** @enum {string} */
+            batch: "none" | "array" | "lines";
             /** Format: int64 */
             chunk_size: number;
             /** Format: int64 */
@@ -2026,6 +2042,8 @@ export interface components {
             description: string | null;
             /** Format: int64 */
             expire_after_seconds: number | null;
+            /** Format: int64 */
+            collapse_seconds: number | null;
             /** Format: int64 */
             dead_letter_seconds: number | null;
             /** Format: int64 */
@@ -2733,7 +2751,7 @@ export interface components {
              * @description The first reason that applies.
              * @enum {string}
              */
-            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now";
+            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now" | "superseded";
             /** @description The same as a sentence. */
             text: string;
             /**
@@ -2760,6 +2778,11 @@ export interface components {
                  * @description Id of the message that must finish first.
                  */
                 blocking_message?: number;
+                /**
+                 * Format: int64
+                 * @description Id of the later message that replaces it.
+                 */
+                superseded_by?: number;
                 /** @description The ordering key that the message waits for. */
                 key?: string;
                 /**
