@@ -2570,7 +2570,7 @@ export interface components {
          * @description The kind of problem.
          * @enum {string}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {string}
