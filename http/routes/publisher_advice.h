@@ -7,6 +7,10 @@
 #include "http/rules/event_types.h"
 #include "storage/model/options.h"
 
+/* Why collapse_seconds and drop_oldest do not go well together. Both options warn with it. */
+#define ADVICE_DROPS_QUIET_KEYS                                                                    \
+    "a full topic can drop a quiet key's only message, and keep superseded ones of a busy key"
+
 struct advice_context {
     struct topic_options topic;            /* As the request's author may see it. */
     const struct event_types *event_types; /* May be NULL. */

@@ -1,5 +1,6 @@
 #include "http/json/topic_options.h"
 #include "http/routes/entity_tag.h"
+#include "http/routes/publisher_advice.h"
 #include "http/routes/resources.h"
 #include "http/rules/publisher_secrets.h"
 #include "http/rules/target.h"
@@ -137,6 +138,11 @@ static void change_or_compare(struct request *request, bool compares)
     struct backend_topic_change change;
     request_body_topic_change(request->body, &request->arena, &problem, &change);
     change.if_match = entity_tag_condition(request, &problem);
+    if (problem.status == 0 && change.options.when_full == WHEN_FULL_DROP_OLDEST &&
+        backend->topic_collapses(backend->context, request->parameter))
+        problem_advise(
+            &problem, "when_full",
+            "is drop_oldest, and a publisher has collapse_seconds: " ADVICE_DROPS_QUIET_KEYS);
     if (problem.status == 0 && definitions_have(request, 0))
         definitions_warn_of_change(&problem);
     if (request_failed(request, &problem))

@@ -21,6 +21,7 @@ struct publisher_activity {
         uint64_t dead;
         uint64_t ambiguous;
         uint64_t doubtful;
+        uint64_t superseded;
         uint64_t circuits;
     } outcomes; /* They are counted since this node began to deliver. */
     struct backend_histogram {

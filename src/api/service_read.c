@@ -28,6 +28,7 @@ static void fill_metrics(struct publisher_activity *activity,
     outcomes->dead = metrics->dead;
     outcomes->ambiguous = metrics->ambiguous;
     outcomes->doubtful = metrics->doubtful;
+    outcomes->superseded = metrics->superseded;
     outcomes->circuits = metrics->circuits;
     activity->delivery = histogram_of(&metrics->delivery);
     activity->end_to_end = histogram_of(&metrics->end_to_end);

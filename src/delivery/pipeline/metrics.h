@@ -21,6 +21,7 @@ struct delivery_metrics {
     uint64_t dead;
     uint64_t ambiguous;
     uint64_t doubtful;           /* Requests marked as maybe duplicate. */
+    uint64_t superseded;         /* Messages that collapse_seconds has skipped. */
     uint64_t circuits;           /* Number of times that the circuit opened. */
     struct histogram delivery;   /* From a request to its response. */
     struct histogram end_to_end; /* From acceptance (or the scheduled time) to success. */

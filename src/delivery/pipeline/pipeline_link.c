@@ -162,7 +162,9 @@ static uint64_t plan_beat(struct pipeline *pipeline, bool stopped, uint64_t now_
     if (pipeline->link.beat == BEAT_SENT)
         return 0;
     bool probes = pipeline->link.probe.is_needed && !has_nothing(pipeline);
-    bool may_beat = !stopped && (probes ? !link_is_busy(pipeline) : is_idle(pipeline));
+    /* Messages may gather for longer than the centre waits before it calls a site silent. */
+    bool is_quiet = is_idle(pipeline) || (round_gathers(pipeline) && pipeline->slots.used == 0);
+    bool may_beat = !stopped && (probes ? !link_is_busy(pipeline) : is_quiet);
     uint64_t due_ms = probes ? probe_beat_ms(pipeline, now_ms) : idle_beat_ms(pipeline, now_ms);
     if (due_ms < pipeline->throttle.until_ms)
         due_ms = pipeline->throttle.until_ms;

@@ -32,6 +32,7 @@ void prefetch_queue_push(struct prefetch_queue *queue, const struct prefetched *
         if (is_range(last)) {
             last->position = message->position;
             last->examined += message->examined;
+            last->superseded += message->superseded;
             return;
         }
     }

@@ -875,6 +875,13 @@ static const struct topic *on_topic_find(void *context, struct slice name)
     return NULL;
 }
 
+static bool on_topic_collapses(void *context, struct slice name)
+{
+    (void)context;
+    (void)name;
+    return false;
+}
+
 struct backend fake_backend(struct fake_backend *fake)
 {
     return (struct backend){
@@ -885,6 +892,7 @@ struct backend fake_backend(struct fake_backend *fake)
         .topic_list = on_topic_list,
         .topic_get = on_topic_get,
         .topic_find = on_topic_find,
+        .topic_collapses = on_topic_collapses,
         .topic_change = on_topic_change,
         .topic_delete = on_topic_delete,
         .publisher_faults = on_publisher_faults,
