@@ -80,6 +80,7 @@ static int perform(CURL *easy, const char *url, const char *token, struct encode
     long status = 0;
     curl_easy_setopt(easy, CURLOPT_URL, url);
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_easy_setopt(easy, CURLOPT_USERAGENT, "Postoffice/" POSTOFFICE_VERSION);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)ANSWER_S);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);

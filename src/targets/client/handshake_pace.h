@@ -1,6 +1,9 @@
 /* handshake_pace.h - keeps all threads together from beginning TLS handshakes much faster than the
  * servers finish them; without I/O.
  *
+ * It protects the node's memory, and any bottleneck that many addresses share, such as a gateway. The
+ * count by address (handshake_share.h) cannot do that, so both limits are needed.
+ *
  * Each unfinished handshake holds a socket and large buffers. So while HANDSHAKE_PACE_FROM are
  * unfinished and others keep finishing late, the threads take turns, and together begin about as
  * many as one thread can. A handshake is late if HANDSHAKE_PACE_FROM more have begun meanwhile.

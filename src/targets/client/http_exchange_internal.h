@@ -51,6 +51,8 @@ void http_exchange_offer_connection(const struct handshake_share *share);
 
 /* Returns whether the response's status is 2xx. */
 bool http_exchange_succeeds(const struct http_exchange *exchange);
+/* Returns whether the status is 2xx, or one of `success_statuses`. */
+bool http_exchange_delivers(const struct http_exchange *exchange);
 /* Returns whether the address policy has refused all addresses of the target. */
 bool http_exchange_is_refused(const struct http_exchange *exchange);
 /* Fills in the result and calls ended(). In three cases it sends the request again later instead:
