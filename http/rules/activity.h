@@ -9,6 +9,7 @@ struct publisher_activity {
     bool known; /* False: this node does not deliver; rates are null. */
     uint32_t in_flight;
     bool awaits_handshake; /* One of them waits until the node has time for its TLS handshake. */
+    bool has_scaled;       /* Concurrent requests have not slowed the target down. */
     double rate_per_second;
     double published_per_second;
     double latency_ms; /* This is the mean; negative: there were no requests lately. */

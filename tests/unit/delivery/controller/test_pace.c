@@ -347,6 +347,76 @@ static void test_a_high_max_in_flight_drives_no_single_worker_into_time_outs(voi
     }
 }
 
+/* Of the first 16 requests, those at the end of the queue must time out. But the early successes show
+ * the queue, so few further requests may share their fate. */
+static void test_the_queue_of_a_slow_worker_is_not_refilled(void **state)
+{
+    (void)state;
+    for (uint32_t work_ms = 2000; work_ms <= 4000; work_ms += 500) {
+        struct trial trial;
+        begin(&trial, (struct timed_receiver){
+                          .line_ms = 1, .work_ms = work_ms, .workers = 1, .queue = TIMED_ENDLESS});
+        run_for(&trial, 600);
+        assert_in_range(trial.receiver.timed_out, 0, WINDOW + 2 - 30 * SECOND_MS / work_ms);
+        trial_close(&trial);
+    }
+}
+
+/* No request is sent alone while there is a backlog, so only the first one shows the old speed. */
+static void test_a_target_that_becomes_slow_under_any_load_keeps_the_first_window(void **state)
+{
+    int count = 0;
+    (void)state;
+    for (uint32_t before_ms = 100; before_ms <= 10000; before_ms *= 10) {
+        for (uint32_t after_ms = 16000; after_ms <= 28000; after_ms += 3000) {
+            struct trial trial;
+            begin(&trial, (struct timed_receiver){.line_ms = before_ms, .work_ms = 500});
+            run_for(&trial, 60);
+            trial.receiver.line_ms = after_ms - 500;
+            run_for(&trial, 60);
+            count += !holds(&trial, 1800, WINDOW * 1000.0 / after_ms, 0.9);
+            trial_close(&trial);
+        }
+    }
+    assert_int_equal(count, 0);
+}
+
+static void test_one_quick_response_of_a_slow_target_costs_no_window(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin(&trial, (struct timed_receiver){.line_ms = 500});
+    trial.published_max = 1;
+    (void)trial_run(&trial, 100);
+    trial.published_max = 0;
+    trial.receiver.line_ms = 24500;
+    trial.receiver.work_ms = 500;
+    run_for(&trial, 120);
+    assert_true(holds(&trial, 1800, WINDOW / 25.0, 0.9));
+    trial_close(&trial);
+}
+
+static bool has_scaled(struct timed_receiver receiver, uint32_t max_in_flight)
+{
+    struct trial trial;
+    begin_with(&trial, receiver, max_in_flight);
+    run_for(&trial, 120);
+    bool result = pipeline_statistics(trial.pipeline, trial.now_ms).has_scaled;
+    trial_close(&trial);
+    return result;
+}
+
+static void test_concurrency_counts_as_a_help_only_with_enough_workers(void **state)
+{
+    const struct timed_receiver parallel = {.line_ms = 500, .work_ms = 50};
+    struct timed_receiver pool = {.line_ms = 1, .work_ms = 500, .queue = TIMED_ENDLESS};
+    (void)state;
+    for (uint32_t most = 1; most <= 64; most *= 2)
+        assert_int_equal(has_scaled(parallel, most), most > 1);
+    for (pool.workers = 1; pool.workers <= 4; pool.workers++)
+        assert_false(has_scaled(pool, WINDOW));
+}
+
 static void test_a_throttle_leaves_no_message_behind(void **state)
 {
     (void)state;
@@ -366,6 +436,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_token_bucket_is_used_up),
+        cmocka_unit_test(test_the_queue_of_a_slow_worker_is_not_refilled),
+        cmocka_unit_test(test_a_target_that_becomes_slow_under_any_load_keeps_the_first_window),
+        cmocka_unit_test(test_one_quick_response_of_a_slow_target_costs_no_window),
+        cmocka_unit_test(test_concurrency_counts_as_a_help_only_with_enough_workers),
         cmocka_unit_test(test_a_throttle_leaves_no_message_behind),
         cmocka_unit_test(test_a_high_rate_is_found_soon),
         cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
