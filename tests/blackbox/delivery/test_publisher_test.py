@@ -1,7 +1,13 @@
 """POST /api/publishers/{id}/test sends one request, and stores nothing."""
 
 import json
+import socket
+import time
+from contextlib import ExitStack, closing, suppress
 
+import pytest
+
+from node import PATIENCE
 from receiver import Reply
 from steps.api import assert_problem, on_terminal
 from steps.cli import run_at
@@ -58,3 +64,27 @@ def test_the_command_blames_only_a_target_that_was_asked(node, receiver, new_rec
         assert ("was not asked" in told) == (receiver.arrived() == []) == bool(options)
         for each in (piped.stderr, told):
             assert advice in each and ("own log" in each) == (not options), each
+
+
+@pytest.mark.sanitize
+def test_tests_that_end_while_the_node_stops_do_not_abort_it(new_node):
+    """The responses are spread over the moments in which the node closes its parts."""
+    for _ in range(4):
+        node = new_node()
+        with socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as stack:
+            listener.settimeout(PATIENCE)
+            node.topic()
+            node.publisher(f"http://127.0.0.1:{listener.getsockname()[1]}/")
+            clients = [stack.enter_context(closing(node.connect())) for _ in range(16)]
+            for client in clients:
+                client.request("POST", "/api/publishers/1/test")
+            requests = [stack.enter_context(listener.accept()[0]) for _ in clients]
+            for each in requests:
+                each.recv(65536)
+            node.terminate()
+            clients[0].sock.recv(1)
+            for number, each in enumerate(requests):
+                with suppress(OSError):
+                    each.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+                time.sleep(0.0002 * number)
+            assert node.wait_exit() == 0
