@@ -320,6 +320,26 @@ def test_wrong_usage_is_named(arguments, words):
     assert words.lower() in done.stderr.lower()
 
 
+@pytest.mark.parametrize("flag", ["--header", "--header-template"])
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["Authorization: Basic hidden=="],
+        ["Authorization:hidden="],
+        ["Authorization: Bearer hidden"],
+        ["Cookie: hidden=1"],
+        ["hidden" * 30 + "="],
+        ["host=hidden"],
+        ["x-key=hidden\n"],
+        ["Authorization=Bearer", "hidden"],
+    ],
+)
+def test_an_error_about_a_header_does_not_repeat_its_value(run, shared, name, flag, words):
+    shared.topic(name)
+    done = run("publisher", "create", "-t", name, "--target=http://127.0.0.1:1", flag, *words)
+    assert done.returncode != 0 and "hidden" not in done.stderr + done.stdout, done
+
+
 # ---- On a terminal ----
 
 EVIL = "caf\u00e9 \x1b]0;title\x07\x9b2J\u202eevil"
