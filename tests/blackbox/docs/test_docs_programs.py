@@ -55,8 +55,7 @@ def test_migrate(machine):
     assert [each["target"] for each in known["publishers"]] == ["http://127.0.0.1:8000/"]
 
 
-def test_the_outbox_is_relayed_once(machine):
-    _, _, publish, _, _, outbox, *_ = blocks("docs/publish.md")
+def start_database(machine):
     shutil.copytree(ROOT / "docs/senders", machine.home / "docs/senders")
     machine.run(
         "cd /tmp; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; mkdir -m 777 sockets;"
@@ -64,6 +63,35 @@ def test_the_outbox_is_relayed_once(machine):
         "runuser -u nobody -- pg_ctl -D /tmp/database -l /tmp/log -o '-k /tmp/sockets' start;"
         "createdb -h 127.0.0.1 -U shop shop"
     )
+
+
+def test_the_outbox_is_relayed_behind_a_pooler(machine):
+    """All clients share one connection, on which prepared statements would collide."""
+    start_database(machine)
+    (machine.home / "pooler.ini").write_text(
+        "[databases]\nshop = host=127.0.0.1 user=shop\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
+        "auth_type = any\nunix_socket_dir =\npool_mode = transaction\ndefault_pool_size = 1\n"
+    )
+    machine.start("cp pooler.ini /tmp; runuser -u nobody -- /usr/sbin/pgbouncer /tmp/pooler.ini")
+    machine.start("postoffice serve")
+    wait_ready(machine)
+    url = "postgresql://shop@127.0.0.1:6432/shop"
+    machine.run(f"until pg_isready -qd {url}; do sleep 0.1; done; postoffice topic create orders")
+    machine.run(f"psql {url} -f docs/senders/outbox.sql")
+    insert = f"""psql {url} -c "INSERT INTO outbox (topic, payload) VALUES ('orders', '1')" """
+    left = f"psql {url} -Atc 'SELECT count(*) FROM outbox'"
+    for _ in range(2):
+        relay, output = machine.start(f"DATABASE_URL={url} /usr/bin/python3 docs/senders/relay.py")
+        for _ in range(8):  # psycopg prepares a statement after five runs.
+            machine.run(insert)
+            wait_until(lambda: relay.poll() or machine.run(left).strip() == "0", "it has moved")
+            assert relay.poll() is None, output()
+        machine.end(relay)
+
+
+def test_the_outbox_is_relayed_once(machine):
+    _, _, publish, _, _, outbox, *_ = blocks("docs/publish.md")
+    start_database(machine)
     # The first URL has no node.
     machine.start("postoffice serve --listen 127.0.0.1:4010 --max-body-bytes 2MiB")
     wait_ready(machine, 4010)
