@@ -8,6 +8,7 @@
 struct publisher_activity {
     bool known; /* False: this node does not deliver; rates are null. */
     uint32_t in_flight;
+    uint32_t followers; /* With `batch`, the messages in those requests beyond the first of each. */
     bool awaits_handshake; /* One of them waits until the node has time for its TLS handshake. */
     bool has_scaled;       /* Concurrent requests have not slowed the target down. */
     double rate_per_second;

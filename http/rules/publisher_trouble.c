@@ -165,6 +165,8 @@ const char *publisher_trouble_remedy(const struct publisher_view *view,
                                      const struct diagnosis *diagnosis)
 {
     const struct attempt *last = &view->counts.last_error;
+    if (diagnosis->is_about_batches)
+        return diagnosis->advice;
     switch (diagnosis->cause) {
     case CAUSE_PAUSED:
         return remedy_of_pause(view, diagnosis);

@@ -41,7 +41,8 @@ struct publisher_activity service_activity(struct service *service, uint32_t pub
     if (!leadership_activity(service->parts.leadership, publisher_id, clock_wall_ms(), &statistics))
         return activity;
     activity.known = true;
-    activity.in_flight = statistics.in_flight;
+    activity.in_flight = statistics.in_flight - statistics.followers;
+    activity.followers = statistics.followers;
     activity.awaits_handshake =
         statistics.in_flight > 0 &&
         dispatcher_awaits_handshake(service->parts.dispatcher, publisher_id);

@@ -32,6 +32,8 @@ static struct publisher_options mistake(const struct publisher_options *options)
         mistaken.guarantee = AT_LEAST_ONCE;
     if (mutant_now == MUTANT_POISON_IGNORED)
         mistaken.on_poison = POISON_DEAD_LETTER;
+    if (mutant_now == MUTANT_BATCH_FORGOTTEN)
+        mistaken.had_batch = false;
     if (long_backoffs)
         mistaken.retry_seconds_max = 3600;
     return mistaken;

@@ -1,5 +1,6 @@
 /* Checks outcomes, and an operator's changes to deliveries and publishers: attempt limits, and what
  * an outage may cost. */
+#include "batches.h"
 #include "ledger_internal.h"
 #include "storage/model/attempt.h"
 #include "storage/model/feature_level.h"
@@ -71,7 +72,8 @@ static void check_count(struct world *world, uint32_t id, const struct outcome *
     if (is_free && !outcome->uncounted)
         oracle_violate(world, "publisher %u: position %lu uses an attempt for its target's fault",
                        id, (unsigned long)outcome->position);
-    if (attempt->status == 422 && outcome->uncounted && !has_moved)
+    if (attempt->status == 422 && outcome->uncounted && !has_moved &&
+        !track_of(world, id, outcome->position)->was_batched)
         oracle_violate(world, "publisher %u: position %lu is rejected, and uses no attempt", id,
                        (unsigned long)outcome->position);
 }
@@ -97,6 +99,7 @@ static void record_outcome(struct world *world, uint32_t id, const struct outcom
     if (outcome->state == DELIVERY_DEAD)
         check_dead(world, id, outcome);
     check_count(world, id, outcome, told.holds);
+    batches_check_outcome(world, id, outcome);
     ledger_close_track(world, id, outcome->position);
     track->undecided = false;
     world->result->totals.deliveries += outcome->state == DELIVERY_DELIVERED;
@@ -130,11 +133,17 @@ static void add_version(struct world *world, struct ledger_publisher *publisher,
         .on_poison = options->on_poison,
         .guarantee = options->guarantee,
         .max_in_flight = options->max_in_flight,
-        .chunk_size = options->type != PUBLISHER_HTTP ? options->chunk_size : 1,
+        .chunk_size = options->type != PUBLISHER_HTTP || options->batch != BATCH_NONE
+                          ? options->chunk_size
+                          : 1,
+        .has_batch = options->batch != BATCH_NONE,
         .max_attempts = options->max_attempts,
         .rate = options->rate_limit_per_second,
         .expire_ms = options->expire_after_seconds * 1000ul,
     };
+    const struct options_version *added = &publisher->versions[publisher->version_count - 1];
+    if (publisher->open_max < added->max_in_flight * added->chunk_size)
+        publisher->open_max = added->max_in_flight * added->chunk_size;
 }
 
 static void record_create(struct world *world, const struct command *command,

@@ -1,5 +1,6 @@
 #include "operator.h"
 
+#include "batches.h"
 #include "link.h"
 #include "world.h"
 
@@ -89,7 +90,9 @@ static bool begin_first(struct client *client)
     clients->specs[client->publisher] =
         link_is_publisher(world, client->publisher)
             ? spec_draw_link(&world->dice)
-            : spec_draw(&world->dice, world->options.seed % 3 == 2 && !world->options.pulls);
+            : spec_draw(&world->dice, world->options.seed % 3 == 2 && !world->options.pulls &&
+                                          !world->options.batches);
+    batches_draw(world, &clients->specs[client->publisher]);
     return true;
 }
 
@@ -119,6 +122,7 @@ static void begin_update(struct client *client)
         return;
     clients->updates++;
     *publisher_spec = spec_change(&world->dice, publisher_spec);
+    batches_draw(world, publisher_spec);
     client->action = ACTION_UPDATE;
 }
 

@@ -115,7 +115,7 @@ static void check_leader(struct node *node, uint32_t id, uint64_t position)
         oracle_violate(world, "node %u sends before its takeover is applied", node->id);
 }
 
-/* A leader may repeat a request once per grant after a stale connection. */
+/* A leader may repeat a request once per grant after a stale connection, and a batch in halves. */
 static void check_repeats(struct node *node, uint32_t id, uint64_t position)
 {
     struct track *track = &node->world->ledger->tracks[id][position];
@@ -194,7 +194,7 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
                        "publisher %u: position %lu is sent again, "
                        "unmarked",
                        id, (unsigned long)position);
-    if (send->fresh)
+    if (send->fresh && !track->was_batched)
         check_repeats(node, id, position);
     if (publisher->exists && send->doubt != (told.doubt || send->fresh))
         oracle_violate(world,

@@ -1,6 +1,7 @@
 #include "receivers.h"
 
 #include "base/memory.h"
+#include "batches.h"
 #include "trace.h"
 #include "world.h"
 
@@ -31,6 +32,7 @@ struct request {
     struct attempt attempt;
     uint64_t retry_after_ms;      /* Retry-After; 0: none. */
     uint64_t index;               /* The last entry that its sender had applied. */
+    bool has_batch;               /* Its publisher has the option `batch`. */
     bool stale;                   /* Its connection was being closed. */
     struct permit_issuer *issuer; /* A reference, if a sender thread would send it; or NULL. */
     uint64_t receipt;             /* Of a request that a poll has fetched; 0: it was sent. */
@@ -120,9 +122,10 @@ static void on_taking(struct event *event)
     free(taking);
 }
 
-static void take(struct world *world, const struct request *request, uint64_t delay_ms)
+static void take_first(struct world *world, const struct request *request, uint32_t count,
+                       uint64_t delay_ms)
 {
-    for (uint32_t i = 0; i < request->count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const struct delivery_send *send = &request->sends[i];
         struct taking *taking = memory_new_zeroed(1, sizeof *taking);
         oracle_reaches(world, send->publisher_id, send->shared->position, send->doubt);
@@ -133,6 +136,11 @@ static void take(struct world *world, const struct request *request, uint64_t de
         taking->marked = send->doubt;
         timeline_add(&world->timeline, &taking->event, world->timeline.now_ms + delay_ms);
     }
+}
+
+static void take(struct world *world, const struct request *request, uint64_t delay_ms)
+{
+    take_first(world, request, request->count, delay_ms);
 }
 
 /* Returns how long the receiver works on a request. */
@@ -165,7 +173,8 @@ static bool reject_batch(struct request *request, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
     uint64_t poison = poison_of(world, request);
-    if (request->count == 1 || poison == 0 || status_of(poison) != STATUS_REJECTED)
+    if (request->count == 1 || request->has_batch || poison == 0 ||
+        status_of(poison) != STATUS_REJECTED)
         return false;
     world->result->totals.split++;
     answer(request, ATTEMPT_HTTP_4XX, STATUS_REJECTED, work_ms + 1);
@@ -197,7 +206,9 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
     if (poison == 0 && !(failing && dice_chance(dice, 500)))
         return false;
     uint16_t status = status_of(poison != 0 ? poison : request->sends[0].shared->position);
-    if (request->count > 1 && status == STATUS_REJECTED)
+    if (request->has_batch) /* The receiver's loop stops midway. */
+        take_first(world, request, (uint32_t)dice_below(dice, request->count), work_ms);
+    else if (request->count > 1 && status == STATUS_REJECTED)
         status = STATUS_BROKEN;
     answer(request, status < 500 ? ATTEMPT_HTTP_4XX : ATTEMPT_HTTP_5XX, status, work_ms + 1);
     return true;
@@ -271,7 +282,9 @@ static void on_sending(struct event *event)
         return;
     }
     for (uint32_t i = 0; i < request->count; i++) {
-        if (may_go_out(node, &request->sends[i]))
+        /* A batch takes one token of a rate limit. */
+        if (i > 0 && request->has_batch ? node_wall_ms(node) < request->sends[i].permit.until_ms
+                                        : may_go_out(node, &request->sends[i]))
             continue;
         check_refusal(node, request);
         node->requests--;
@@ -292,8 +305,13 @@ static void receive(struct request *request, enum receiver_mode mode)
     uint64_t work = pace(dice, mode);
     if (reject_batch(request, work))
         return;
-    for (uint32_t i = 0; i < request->count; i++)
+    if (request->has_batch)
+        batches_check_request(world, request->sends, request->count);
+    for (uint32_t i = 0; i < request->count; i++) {
         oracle_sends(node, &request->sends[i]);
+        world->ledger->tracks[request->publisher_id][request->sends[i].shared->position]
+            .was_batched = request->has_batch && request->count > 1;
+    }
     if (meet_stale_connection(request, work) || refuse(request, mode, work) ||
         take_half(request, work))
         return;
@@ -329,6 +347,9 @@ void receivers_send(struct node *node, const struct delivery_send *send)
     oracle_dispatches(node, send->publisher_id);
     assert(request->count < CHUNK_MAX);
     request->sends[request->count++] = *send;
+    request->has_batch = send->options->batch != BATCH_NONE;
+    if (request->has_batch && send->permit.until_ms < request->sends[0].permit.until_ms)
+        request->sends[0].permit.until_ms = send->permit.until_ms; /* As in ticket_add(). */
     shared_message_ref(send->shared);
     receivers->filling = send->rest > 0 ? request : NULL;
     if (send->rest > 0)

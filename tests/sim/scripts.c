@@ -3,6 +3,7 @@
 #include "scripts.h"
 
 #include "base/memory.h"
+#include "batches.h"
 #include "faults.h"
 #include "link.h"
 #include "members.h"
@@ -702,6 +703,8 @@ sim_script *sim_script_named(const char *name)
         return link_copies_run;
     if (strcmp(name, "link_both_ways") == 0)
         return link_both_ways_run;
+    if (strcmp(name, "batch") == 0)
+        return batches_run;
     if (strcmp(name, "compress") == 0)
         return compress_run;
     if (strcmp(name, "secrets") == 0)

@@ -22,6 +22,7 @@ struct sim_options {
     link_answered *answered;
     void (*stored)(struct world *centre, const struct command *command);
     bool pulls;       /* Most targets are pull:// (pullers.h). */
+    bool batches;     /* Publishers have the option `batch` (batches.h). */
     bool compresses;  /* Leaders pack messages into blocks. */
     bool has_secrets; /* Secrets are encrypted with keys that change (secrets.h). */
 };

@@ -140,7 +140,11 @@ struct publisher_options spec_options(const struct publisher_spec *publisher_spe
         .timeout_seconds = 1,
         .retry_seconds = 1,
         .retry_seconds_max = 2,
-        .chunk_size = publisher_spec->chunk_size > 0 ? publisher_spec->chunk_size : 100,
+        .chunk_size = publisher_spec->chunk_size > 0   ? publisher_spec->chunk_size
+                      : publisher_spec->batch_size > 0 ? publisher_spec->batch_size
+                                                       : 100,
+        .batch = publisher_spec->batch,
+        .had_batch = publisher_spec->had_batch,
         .max_in_flight = publisher_spec->max_in_flight,
         .max_attempts = publisher_spec->max_attempts,
         .guarantee = publisher_spec->guarantee,

@@ -29,6 +29,9 @@ struct publisher_spec {
     uint8_t expire_seconds;
     uint8_t chunk_size; /* 0: an HTTP publisher, which sends no batches. */
     uint8_t home;       /* Its target changes with this number. */
+    uint8_t batch_size; /* The chunk_size of an HTTP publisher with `batch`; 0: the default. */
+    enum batch_format batch;
+    bool had_batch;
     bool is_link;
     enum ordering ordering;
     enum poison on_poison;

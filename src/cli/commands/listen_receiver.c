@@ -1,5 +1,6 @@
 #include "listen_receiver.h"
 
+#include "base/json_scan.h"
 #include "base/slice_parse.h"
 
 #include "src/cli/args/invocation.h"
@@ -180,6 +181,33 @@ static void add_body(struct encoder *out, struct slice body)
     }
 }
 
+/* Splits the body of a request with the option `batch`, so that each item begins a line. Returns how
+ * many it has; 0: the request is no such batch. */
+static size_t split_batch(const struct head *head, struct slice body, struct encoder *items)
+{
+    struct slice id = header(head, "webhook-id");
+    struct json_scan scan = json_scan_foreign(body);
+    struct json_value item;
+    size_t count = 0;
+    if (!slice_take_prefix(&id, "batch_"))
+        return 0;
+    /* Only lines end with a line break. A line may hold an array too. */
+    if (body.length > 0 && body.data[body.length - 1] == '\n') {
+        encoder_bytes(items, body);
+        for (; body.length > 0; count++)
+            (void)slice_take_until(&body, '\n');
+        return count;
+    }
+    if (!json_scan_enter(&scan, KIND_ARRAY))
+        return 0;
+    while (json_scan_item(&scan, &item)) {
+        encoder_print(items, count++ == 0 ? "[\n  " : ",\n  ");
+        encoder_bytes(items, item.span);
+    }
+    encoder_print(items, "\n]");
+    return json_scan_end(&scan) ? count : 0;
+}
+
 unsigned listen_receiver_take(struct listen_receiver *receiver, const struct head *head,
                               struct slice body, uint64_t now_seconds, struct encoder *out)
 {
@@ -187,7 +215,11 @@ unsigned listen_receiver_take(struct listen_receiver *receiver, const struct hea
         receiver->signer != NULL ? signature_error(receiver, head, body, now_seconds) : NULL;
     unsigned status = error != NULL ? 401 : next_status(receiver);
     enum terminal_colour colour = status < 300 ? COLOUR_GOOD : COLOUR_BAD;
+    struct encoder items = {0};
+    size_t count = split_batch(head, body, &items);
     listen_summarize(out, head, now_seconds);
+    if (count > 0)
+        encoder_print(out, ", batch of %zu", count);
     encoder_print(out, " -> %s%u%s\n", terminal_colour_on(colour), status,
                   terminal_colour_off(colour));
     add_headers(out, head, receiver->shows_all_headers);
@@ -199,6 +231,7 @@ unsigned listen_receiver_take(struct listen_receiver *receiver, const struct hea
         add_verdict(out, COLOUR_NONE, "signature is not checked: give --secret");
     if (error == NULL && is_duplicate(receiver, head, status < 300))
         add_verdict(out, COLOUR_WARN, "duplicate: this delivery was accepted before");
-    add_body(out, body);
+    add_body(out, count > 0 ? encoder_slice(&items) : body);
+    encoder_close(&items);
     return status;
 }

@@ -361,6 +361,8 @@ struct command_result naive_outcomes(struct naive *naive, const struct command_o
         const struct outcome *outcome = &outcomes->outcomes[i];
         struct naive_cell *cell =
             naive_cell_in(naive, outcomes->publisher_id, outcome->position, NAIVE_OPEN);
+        if (outcome->position == OUTCOME_OF_BATCH)
+            publisher->last_error_ms = naive->clock_ms;
         if (cell == NULL)
             continue;
         result.count++;
