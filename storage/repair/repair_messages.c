@@ -331,6 +331,7 @@ static int count_topic(struct repair *repair, struct topic_state *topic)
         rc = count_expected(repair, publisher, &expected);
         publisher->progress.passed += row->messages - expected;
     }
+    topic_choose_key_index(store, topic); /* The topic's row or a publisher's may be a new one. */
     row->gone = row->messages - all.count;
     if (row->publishers != publishers)
         row->needed.count = 0;

@@ -304,6 +304,25 @@ static void test_keys_expire_and_a_brief_outcome_are_frozen(void **state)
     encoder_close(&out);
 }
 
+static void test_commands_of_collapse_seconds_are_frozen(void **state)
+{
+    const struct outcome outcome = {.state = DELIVERY_FILTERED};
+    struct command_publisher_update update = {.publisher_id = 1};
+    struct encoder out = {0};
+    (void)state;
+    command_outcomes_encode(&out, 1, &(struct command_outcomes){1, 1, &outcome});
+    assert_int_equal(out.data[COMMAND_ENVELOPE_SIZE + 4 + 4 + 8], 7);
+    out.length = 0;
+    command_id_encode(&out, COMMAND_INDEX_KEYS, 1, 0x01020304);
+    assert_int_equal(out.data[1], 32);
+    assert_ends_with(&out, "\4\3\2\1", 4);
+    out.length = 0;
+    update.options.collapse_seconds = 0x0102;
+    command_publisher_update_encode(&out, 1, &update);
+    assert_ends_with(&out, "\x33\0\4\0\0\0\2\1\0\0", 10);
+    encoder_close(&out);
+}
+
 static void test_pack_is_frozen(void **state)
 {
     static const char body[] = "\1\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0\1\0\0\0\7\2\0\0\0xy";
@@ -329,6 +348,7 @@ int main(void)
         cmocka_unit_test(test_keys_expire_and_a_brief_outcome_are_frozen),
         cmocka_unit_test(test_bytes_are_frozen),
         cmocka_unit_test(test_pack_is_frozen),
+        cmocka_unit_test(test_commands_of_collapse_seconds_are_frozen),
         cmocka_unit_test(test_entries_hold_many_commands),
         cmocka_unit_test(test_authors_come_back),
         cmocka_unit_test(test_conditions_of_a_pause_and_a_discard_are_frozen),

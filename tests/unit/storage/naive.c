@@ -90,6 +90,7 @@ static void take_options(struct naive_publisher *publisher, const struct publish
     publisher->guarantee = options->guarantee;
     publisher->ordering = options->ordering;
     publisher->on_poison = options->on_poison;
+    publisher->collapses = options->collapse_seconds != 0;
     filter_unref(publisher->filter);
     publisher->filter = filter_of_stored(options->filter);
     publisher->updated_ms = now_ms;
@@ -111,6 +112,7 @@ struct command_result naive_publisher_create(struct naive *naive,
     *publisher =
         (struct naive_publisher){.exists = true, .topic_id = topic_id, .paused = create->paused};
     take_options(publisher, &create->options, naive->clock_ms);
+    naive_choose_key_index(naive, topic_id);
     publisher->cells = memory_new_zeroed(NAIVE_MESSAGES + 1, sizeof *publisher->cells);
     uint64_t first = naive_first_position(naive, topic_id);
     publisher->start =
@@ -151,6 +153,7 @@ struct command_result naive_publisher_update(struct naive *naive,
         publisher->throttled_until_ms = 0;
     }
     take_options(publisher, &update->options, naive->clock_ms);
+    naive_choose_key_index(naive, publisher->topic_id);
     return result;
 }
 
@@ -160,6 +163,7 @@ void naive_publisher_drop(struct naive *naive, uint32_t id)
     cells_free(publisher);
     publisher->exists = false;
     publisher->purging = true;
+    naive_choose_key_index(naive, publisher->topic_id);
     for (uint32_t r = 1; r <= naive->replay_count; r++)
         if (naive->replays[r].publisher_id == id && naive->replays[r].state == REPLAY_RUNNING &&
             naive->twist != TWIST_REPLAY_OUTLIVES) {

@@ -27,6 +27,12 @@ bool naive_topic_counts_equal(const struct comparison *c, const struct topic *go
 bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,
                                   const struct publisher_counts *got);
 
+/* Compares what explains a filtered delivery with the later messages of its key. */
+bool naive_successor_equal(const struct comparison *c, uint32_t publisher_id, uint64_t id,
+                           const struct explain *got);
+/* Returns whether the index of keys has all messages that collapse_seconds needs. */
+bool naive_keys_are_indexed(const struct comparison *c);
+
 /* When the oldest message that waits there came; 0: none does. */
 uint64_t naive_oldest(const struct naive *naive, uint32_t publisher_id);
 /* Compares a list of publishers by a random filter and order, page by page. */

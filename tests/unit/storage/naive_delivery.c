@@ -366,6 +366,10 @@ struct command_result naive_outcomes(struct naive *naive, const struct command_o
         if (cell == NULL)
             continue;
         result.count++;
+        if (outcome->state == DELIVERY_FILTERED) {
+            *cell = (struct naive_cell){.status = NAIVE_FILTERED, .tries = cell->tries};
+            continue;
+        }
         if (outcome->state == DELIVERY_DELIVERED && is_first_attempt(cell))
             cell->doubt |= outcome->attempt.maybe_duplicate;
         try_add(cell, &outcome->attempt);

@@ -561,10 +561,10 @@ static bool explain_equal(const struct comparison *c, uint64_t *random)
     SAME("explained", publisher, id, rc, theirs ? 0 : ERR_NOT_FOUND);
     if (!theirs)
         return true;
-    SAME("reason", publisher, id, got.reason,
+    SAME("reason", publisher, id, got.reason == REASON_SUPERSEDED ? REASON_FILTERED : got.reason,
          naive_explain(c->naive, id, publisher, now, &blocker));
     SAME("blocker", publisher, id, got.blocking_position, blocker);
-    return true;
+    return naive_successor_equal(c, publisher, id, &got);
 }
 
 /* The topic's name may have been given again: the history has it as text. */
@@ -609,5 +609,5 @@ bool naive_equals(const struct naive *naive, struct view *view, struct arena *ar
     return topics_equal(&c) && schedules_equal(&c) && replays_equal(&c) && publishers_equal(&c) &&
            pipelines_equal(&c) && feeds_equal(&c) && events_equal(&c) &&
            messages_equal(&c, deep, random) && questions_equal(&c, random) &&
-           naive_publisher_list_equal(&c, random);
+           naive_publisher_list_equal(&c, random) && (!deep || naive_keys_are_indexed(&c));
 }

@@ -94,6 +94,8 @@ static void random_options(struct trial *trial, struct publisher_options *option
     options->guarantee = below(trial, 3) == 0 ? AT_MOST_ONCE : AT_LEAST_ONCE;
     options->ordering = (enum ordering)below(trial, 3);
     options->on_poison = (enum poison)below(trial, 2);
+    if (trial->collapses && trial->naive->has_level_10 && options->ordering != ORDERING_NONE)
+        options->collapse_seconds = below(trial, 2);
     if (trial->naive->has_level_5 && below(trial, 4) != 0)
         options->filter =
             slice_text(below(trial, 2) == 0 ? "{\"attributes\":{\"k\":\"v\"}}"
@@ -679,6 +681,16 @@ static struct attempt random_attempt(struct trial *trial, enum delivery_state st
     return attempt;
 }
 
+/* A leader supersedes only what has kept its place in the order. */
+static bool may_be_superseded(struct trial *trial, uint32_t id, uint64_t position)
+{
+    if (!trial->collapses || naive_find(trial->naive, id) == NULL || below(trial, 4) != 0)
+        return false;
+    const struct naive_cell *cell = naive_cell_in(trial->naive, id, position, NAIVE_OPEN);
+    return trial->naive->publishers[id].collapses && cell != NULL && cell->ordered &&
+           cell->replay_id == 0 && cell->budget_from == 0;
+}
+
 static void do_outcomes(struct trial *trial)
 {
     static const enum delivery_state states[] = {
@@ -693,6 +705,8 @@ static void do_outcomes(struct trial *trial)
     bool well = below(trial, 3) == 0;
     for (uint32_t i = 0; i < outcomes.count; i++) {
         enum delivery_state state = well ? DELIVERY_DELIVERED : states[below(trial, 8)];
+        if (may_be_superseded(trial, outcomes.publisher_id, positions[outcomes.count - 1 - i]))
+            state = DELIVERY_FILTERED;
         list[i] = (struct outcome){.position = positions[outcomes.count - 1 - i],
                                    .state = state,
                                    .attempt = random_attempt(trial, state),
@@ -732,6 +746,15 @@ static void do_takeover(struct trial *trial)
     expect(trial, naive_takeover(trial->naive, node));
 }
 
+static void do_index_keys(struct trial *trial)
+{
+    uint32_t id = live_publisher(trial);
+    bool is_known = naive_find(trial->naive, id) == NULL || naive_indexes_at_once(trial->naive, id);
+    command_id_encode(&trial->entry, COMMAND_INDEX_KEYS, trial->now_ms, id);
+    expect(trial, naive_index_keys(trial->naive, id));
+    trial->any_result[trial->expected_count - 1] = !is_known;
+}
+
 static void do_purge(struct trial *trial)
 {
     command_purge_encode(&trial->entry, trial->now_ms, any_publisher(trial), 1 + below(trial, 50));
@@ -753,6 +776,10 @@ static const struct {
 void trial_do_any(struct trial *trial)
 {
     uint32_t total = 0;
+    if (trial->collapses && trial->naive->has_level_10 && below(trial, 30) == 0) {
+        do_index_keys(trial);
+        return;
+    }
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++)
         total += operations[i].weight;
     uint32_t at = below(trial, total);

@@ -29,6 +29,7 @@ struct trial {
     uint32_t level;  /* If set, it has this feature level, 5 or more, from its start to its end. */
     bool packs;      /* Steps of packing come at random places, ... */
     uint32_t packed; /* ... and so many have succeeded. */
+    bool collapses;  /* Publishers get collapse_seconds. It needs `level` 12 or more. */
     char response[5000];
 };
 

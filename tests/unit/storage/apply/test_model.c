@@ -45,6 +45,7 @@ static void compare(uint32_t level, uint32_t steps)
     trial_open(trial, seed, TWIST_NONE);
     trial->level = level;
     trial->packs = level >= FEATURE_LEVEL_BLOCKS;
+    trial->collapses = level == FEATURE_LEVEL_KNOWN;
     for (uint32_t i = 1; i <= steps; i++) {
         bool deep = i % DEEP_EVERY == 0;
         if (!trial_step(trial, deep, words, sizeof words))

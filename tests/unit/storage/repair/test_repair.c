@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HISTORIES = 3, STEPS = 300 }; /* The last one has blocks. */
+enum { HISTORIES = 3, STEPS = 300 }; /* The last one has blocks and collapse_seconds. */
 
 /* The other records tell all that these hold. */
 static const enum database derived[] = {
@@ -94,6 +94,7 @@ static void with_histories(void (*check)(struct trial *trial))
     for (uint64_t history = 0; history < HISTORIES; history++) {
         trial_open(trial, seed + history, TWIST_NONE);
         trial->packs = history == HISTORIES - 1;
+        trial->collapses = trial->packs;
         trial->level = trial->packs ? FEATURE_LEVEL_KNOWN : 0;
         for (uint32_t i = 1; i <= STEPS; i++)
             if (!trial_step(trial, false, words, sizeof words))
