@@ -26,7 +26,7 @@ suite_simulation() {
     step "fixed seeds on release" simulate release --seeds 300 --from 1100
     step "fixed seeds of the laws of delivery" fixed_seeds_of_the_laws
     step "new seeds on release" simulate release --seeds 1000 --from "$POSTOFFICE_SEED"
-    for script in link link_copies link_both_ways pull compress batch; do
+    for script in link link_copies link_both_ways pull compress collapse batch; do
         step "new seeds of the script $script" \
             simulate release --script "$script" --seeds 200 --from "$POSTOFFICE_SEED"
     done

@@ -84,6 +84,12 @@ static void record_outcome(struct world *world, uint32_t id, const struct outcom
     struct model_delivery told = ledger_delivery(world->ledger, id, outcome->position);
     if (!track->open)
         return; /* It was settled otherwise. */
+    if (outcome->state == DELIVERY_FILTERED) {
+        ledger_check_superseded_retry(world, id, outcome->position);
+        ledger_close_track(world, id, outcome->position);
+        track->undecided = track->doubtful = false;
+        return;
+    }
     track->delivered = outcome->state == DELIVERY_DELIVERED;
     if (track->delivered && (track->taken == 0 || track->reached == 0))
         oracle_violate(world,
@@ -140,6 +146,7 @@ static void add_version(struct world *world, struct ledger_publisher *publisher,
         .max_attempts = options->max_attempts,
         .rate = options->rate_limit_per_second,
         .expire_ms = options->expire_after_seconds * 1000ul,
+        .collapses = options->collapse_seconds != 0,
     };
     const struct options_version *added = &publisher->versions[publisher->version_count - 1];
     if (publisher->open_max < added->max_in_flight * added->chunk_size)
@@ -181,6 +188,13 @@ static void record_pause(struct world *world, const struct command *command, uin
     if (command_pause_decode(command->body, &pause) != 0)
         return;
     struct ledger_publisher *publisher = &world->ledger->publishers[pause.publisher_id];
+    if (pause.paused && !publisher->paused) {
+        publisher->paused_from = world->ledger->position + 1;
+        publisher->paused_upto = 0;
+        publisher->paused_index = index;
+    } else if (!pause.paused && publisher->paused) {
+        publisher->paused_upto = world->ledger->position;
+    }
     publisher->paused = pause.paused;
     publisher->stopped_index = index;
     if (!pause.paused)

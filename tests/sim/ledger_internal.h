@@ -1,6 +1,6 @@
 /* ledger_internal.h - what the ledger's files share: ledger.c (entries, messages), ledger_grants.c
- * (opening deliveries), ledger_delivery.c (outcomes, publishers, decisions), ledger_replay.c and
- * ledger_topics.c. */
+ * (opening deliveries), ledger_delivery.c (outcomes, publishers, decisions), ledger_collapse.c,
+ * ledger_replay.c and ledger_topics.c. */
 #ifndef POSTOFFICE_TESTS_SIM_LEDGER_INTERNAL_H
 #define POSTOFFICE_TESTS_SIM_LEDGER_INTERNAL_H
 
@@ -31,6 +31,10 @@ bool ledger_record_topic(struct world *world, const struct command *command,
 /* Forgets that a message has reached its receiver, because it is to be sent again. The next arrival
  * then does not count as a duplicate. */
 void ledger_send_again(struct world *world, uint32_t publisher_id, uint64_t position);
+/* Checks what a grant or an unparking has done with a wanted message under collapse_seconds. Its
+ * leader had applied the entry `seen`. */
+void ledger_check_collapsed(struct world *world, uint32_t id, uint64_t position, uint64_t seen);
+void ledger_check_superseded_retry(struct world *world, uint32_t id, uint64_t position);
 void ledger_record_replay_start(struct world *world, const struct command *command,
                                 const struct command_result *result);
 void ledger_check_replay_step(struct world *world, const struct command *command,

@@ -36,6 +36,7 @@ static void let_go(struct world *world, const struct command_expire *expire)
                           expire_is_by_age(expire->mode) ? expire->cutoff_ms : UINT64_MAX);
         ledger->gone[id] = true;
         ledger->tokens[ledger->token_of[id]].gone++;
+        ledger->removed_index[position] = ledger->index;
         if (position != 0)
             ledger->topic_of[position] = 0;
         world->result->totals.let_go++;

@@ -1,7 +1,8 @@
 /* The centre is set back or reinstalled, while the site restarts or changes its leader. What must
  * hold:
  *
- *   - a link sends again what it has delivered beyond the centre's last position;
+ *   - a link sends again what it has delivered beyond the centre's last position, unless that is
+ *     superseded;
  *   - it sends nothing that was erased or discarded.
  *
  * The first is not promised for a link that shares both its topics with another one, or whose target
@@ -106,7 +107,8 @@ static void find_duties(const struct link *link, uint32_t id, enum duty *duties)
         else if (ledger->erased_index[p] != 0 || is_in(ledger, id, p, MODEL_DISCARDED))
             duties[p] = MUST_KEEP;
         else if (is_owed && is_in(ledger, id, p, MODEL_DELIVERED) &&
-                 (kinds >> ledger_message(ledger, p)->kind & 1u) != 0)
+                 (kinds >> ledger_message(ledger, p)->kind & 1u) != 0 &&
+                 !ledger_may_be_superseded(ledger, id, p, ledger->index))
             duties[p] = MUST_SEND;
     }
 }

@@ -146,6 +146,9 @@ static uint64_t port_applied_index(void *context)
 static void port_read(void *context, const struct delivery_read *what)
 {
     struct node *node = context;
+    if (what->kind == READ_FEED || what->kind == READ_PARKED)
+        ledger_record_round(node->world->ledger, what->publisher_id, what->from,
+                            what->collapse_upto);
     struct pipeline_read *mine = memory_new_zeroed(1, sizeof *mine);
     node->epoch = what->epoch;
     mine->what = *what;

@@ -692,6 +692,15 @@ static void compress_run(const struct sim_options *options, struct sim_result *r
     sim_run(&compressing, ret);
 }
 
+/* The seeds of the script take turns between single requests, batches, pullers and a link. */
+static void collapse_run(const struct sim_options *options, struct sim_result *ret)
+{
+    static sim_script *const runs[] = {sim_run, sim_run, batches_run, pullers_run, link_run};
+    struct sim_options collapsing = *options;
+    collapsing.collapses = true;
+    runs[options->seed / 8 % (sizeof runs / sizeof *runs)](&collapsing, ret);
+}
+
 sim_script *sim_script_named(const char *name)
 {
 #define X(script, nodes, members_change)                                                           \
@@ -707,6 +716,8 @@ sim_script *sim_script_named(const char *name)
         return batches_run;
     if (strcmp(name, "compress") == 0)
         return compress_run;
+    if (strcmp(name, "collapse") == 0)
+        return collapse_run;
     if (strcmp(name, "secrets") == 0)
         return secrets_run;
     if (strcmp(name, "pull") == 0)

@@ -24,6 +24,7 @@ struct sim_options {
     bool pulls;       /* Most targets are pull:// (pullers.h). */
     bool batches;     /* Publishers have the option `batch` (batches.h). */
     bool compresses;  /* Leaders pack messages into blocks. */
+    bool collapses;   /* Most ordered publishers have collapse_seconds. */
     bool has_secrets; /* Secrets are encrypted with keys that change (secrets.h). */
 };
 
@@ -70,6 +71,7 @@ struct sim_options {
     X(doubted, "deliveries put in doubt")                                                          \
     X(deliveries, "deliveries")                                                                    \
     X(filtered, "messages that a filter left out")                                                 \
+    X(superseded, "of these that a later message superseded")                                      \
     X(parked, "messages parked behind a key")                                                      \
     X(dead, "dead letters")                                                                        \
     X(ambiguous, "ambiguous by a timeout")                                                         \
