@@ -5,6 +5,7 @@ import time
 import pytest
 
 from node import wait_until
+from senders import event, signed as signed_by
 from steps.access import patch
 from steps.cli import apply, good, run_at
 from steps.clustering import recover
@@ -18,13 +19,14 @@ from steps.encryption import (
     state,
     wait_key,
 )
-from steps.inbox import change, post
+from steps.inbox import OTHER, change, inbox, post
 from steps.metrics import scrape
 from steps.monitoring import wait_headline
 from steps.storage import restore, shown
 
 pytestmark = pytest.mark.no_key
 
+ORIGINAL = {"body_format": "original", "seconds_retry": 1, "retry_max_seconds": 1}
 LOST = {
     "signed": "headers, secret, bearer_token",
     "basic": "basic_auth",
@@ -160,3 +162,45 @@ def test_the_pause_holds_retention(lose_key):
     assert shown(node)["messages"] == 1
     assert node.post(f"{records.path_of('signed')}/resume").status == 200
     wait_until(lambda: shown(node)["messages"] == 0, "the message is removed")
+
+
+@pytest.mark.parametrize("how", ["restore", "recover"])
+def test_stored_webhooks_wait_for_a_new_inbox_secret_and_are_signed_with_it(
+    new_node, receiver, tmp_path, how
+):
+    node = give_keys(new_node(start=False), tmp_path, new_key()).start()
+    kinds = ("github", "shopify", "stripe", "standard")
+    receiver.down()
+    ids = {}
+    for kind in kinds:
+        inbox(node, kind, kind)
+        ids[kind] = node.publisher(f"{receiver.url}/{kind}", kind, **ORIGINAL)["id"]
+        assert post(node, kind, event("1"), kind=kind).status == 200
+    both = node.publisher(f"{receiver.url}/both", "github", bearer_token="b", **ORIGINAL)["id"]
+    node.publisher(f"{receiver.url}/envelope", "github", seconds_retry=1, retry_max_seconds=1)
+    (backup := tmp_path / "backup").write_bytes(backup_bytes(node))
+    node.kill()
+    receiver.up()
+    if how == "recover":
+        good(recover(node, "--without-secrets"))
+    else:
+        restore(backup, node := new_node(start=False), "--without-secrets")
+    give_keys(node, tmp_path, new_key()).start()
+    good(run_at(node, "publisher", "resume", "--reason", "restored"))
+    receiver.wait_requests(1)
+    told = [node.publisher_state(each)["state_reason"] for each in (*ids.values(), both)]
+    assert told == ["secrets lost: inbox_secret"] * 4 + ["secrets lost: bearer_token, inbox_secret"]
+    assert {each.path for each in receiver.arrived()} == {"/hook/envelope"}
+    assert f"postoffice publisher show {both}" in good(run_at(node, "status"))
+
+    for kind in kinds:
+        assert change(node, kind, inbox=kind, inbox_secret=OTHER).status == 200
+        assert node.post(f"/api/publishers/{ids[kind]}/resume").status == 200
+    receiver.wait_for(lambda requests: len({each.path for each in requests}) == 5, "all are sent")
+    sent = {each.path.removeprefix("/hook/"): each for each in receiver.arrived()}
+    for kind in kinds:
+        got = sent[kind].headers
+        now = got["webhook-timestamp"] or got.get("stripe-signature", "")[2:12]
+        identity = got["webhook-id"] if kind == "standard" else "1"
+        for name, value in signed_by(kind, sent[kind].body, identity, OTHER, now=now).items():
+            assert value.split(",v0=")[0].split()[-1] in got[name], (kind, name)
