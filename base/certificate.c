@@ -1,5 +1,7 @@
 #include "base/certificate.h"
 
+#include "base/pipe_copy.h"
+
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <string.h>
@@ -31,12 +33,29 @@ int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const 
 {
     ERR_clear_error();
     SSL_CTX_set_default_passwd_cb(tls, no_passphrase);
-    if (SSL_CTX_use_certificate_chain_file(tls, certificate_file) != 1)
+    const char *source = pipe_copy_renew(certificate_file, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "read the certificate in %s", certificate_file);
+    if (SSL_CTX_use_certificate_chain_file(tls, source) != 1)
         return certificate_error(error, "read the certificate in", certificate_file);
-    if (SSL_CTX_use_PrivateKey_file(tls, key_file, SSL_FILETYPE_PEM) != 1)
+    source = pipe_copy_renew(key_file, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "read the key in %s", key_file);
+    if (SSL_CTX_use_PrivateKey_file(tls, source, SSL_FILETYPE_PEM) != 1)
         return certificate_error(error, "read the key in", key_file);
     if (SSL_CTX_check_private_key(tls) != 1)
         return certificate_error(error, "fit the certificate to the key in", key_file);
+    return 0;
+}
+
+int certificate_trust(struct x509_store_st *store, const char *file, struct error *error)
+{
+    ERR_clear_error();
+    const char *source = pipe_copy_renew(file, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "read the CA certificates in %s", file);
+    if (X509_STORE_load_file(store, source) != 1)
+        return certificate_error(error, "read the CA certificates in", file);
     return 0;
 }
 

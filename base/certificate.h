@@ -7,13 +7,17 @@
 
 #include <stdint.h>
 
-struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
+struct ssl_ctx_st;    /* OpenSSL's SSL_CTX */
+struct x509_store_st; /* OpenSSL's X509_STORE */
 
 /* Puts a chain of certificates, the own one first, and its private key into the context; both are
  * PEM, the key without a passphrase. Errors: ERR_INVALID, with the file and what is wrong with
  * it. */
 int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const char *key_file,
                     struct error *error);
+
+/* Adds the authorities of a PEM file to the store. Errors: as above. */
+int certificate_trust(struct x509_store_st *store, const char *file, struct error *error);
 
 /* Returns when the context's own certificate expires, or an authority above it if that is earlier,
  * in seconds since the epoch. NULL: 0. */

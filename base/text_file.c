@@ -1,5 +1,6 @@
 #include "text_file.h"
 
+#include "base/pipe_copy.h"
 #include "base/utf8.h"
 
 #include <errno.h>
@@ -82,7 +83,10 @@ int text_file_read(const char *path, size_t most, struct encoder *text, struct e
 {
     struct encoder bytes = {0};
     bool standard = strcmp(path, "-") == 0;
-    int file = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    const char *source = standard ? path : pipe_copy_renew(path, error);
+    if (source == NULL)
+        return ERR_INVALID;
+    int file = standard ? STDIN_FILENO : open(source, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return error_system(error, errno, "open");
     int rc = read_all(file, most, &bytes, error);

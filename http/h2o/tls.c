@@ -1,11 +1,9 @@
 #include "http/h2o/tls.h"
 
 #include "base/certificate.h"
-#include "base/memory.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* A client that offers no known protocol gets HTTP/1.1, like one that offers none. */
@@ -58,41 +56,4 @@ struct ssl_ctx_st *tls_share(struct ssl_ctx_st *context)
 void tls_free(struct ssl_ctx_st *context)
 {
     SSL_CTX_free(context);
-}
-
-/* ---- On the pool ---- */
-
-struct loading {
-    uv_work_t work; /* It comes first, because its callbacks cast it. */
-    const char *certificate_file;
-    const char *key_file;
-    tls_loaded done;
-    void *context;
-    struct ssl_ctx_st *loaded;
-    struct error error;
-};
-
-static void load(uv_work_t *work)
-{
-    struct loading *loading = (struct loading *)work;
-    tls_load(loading->certificate_file, loading->key_file, &loading->loaded, &loading->error);
-}
-
-static void on_loaded(uv_work_t *work, int status)
-{
-    struct loading *loading = (struct loading *)work;
-    (void)status; /* Nobody cancels it. */
-    loading->done(loading->context, loading->loaded, &loading->error);
-    free(loading);
-}
-
-void tls_load_later(uv_loop_t *loop, const char *certificate_file, const char *key_file,
-                    tls_loaded done, void *context)
-{
-    struct loading *loading = memory_new_zeroed(1, sizeof *loading);
-    loading->certificate_file = certificate_file;
-    loading->key_file = key_file;
-    loading->done = done;
-    loading->context = context;
-    uv_queue_work(loop, &loading->work, load, on_loaded);
 }

@@ -9,7 +9,6 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
-#include <uv.h>
 
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 
@@ -24,11 +23,5 @@ void tls_offer_protocols(struct ssl_ctx_st *context, bool http2, atomic_bool *en
 /* Adds a reference to a context, which tls_free() releases. Both accept NULL. */
 struct ssl_ctx_st *tls_share(struct ssl_ctx_st *context);
 void tls_free(struct ssl_ctx_st *context);
-
-/* Loads the files on a thread of libuv's pool, and then calls done() on the loop. done() owns the
- * new context, or gets NULL and the error. The file names must live until then. */
-typedef void (*tls_loaded)(void *context, struct ssl_ctx_st *loaded, const struct error *error);
-void tls_load_later(uv_loop_t *loop, const char *certificate_file, const char *key_file,
-                    tls_loaded done, void *context);
 
 #endif

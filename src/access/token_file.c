@@ -5,6 +5,7 @@
 #include "base/bounds.h"
 #include "base/codec.h"
 #include "base/hex.h"
+#include "base/pipe_copy.h"
 #include "base/slice_parse.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
@@ -193,7 +194,10 @@ static int read_whole(FILE *file, char *text, size_t *ret_length, struct error *
 
 int token_file_read(const char *path, struct token_list *ret_list, struct error *error)
 {
-    FILE *file = fopen(path, "re");
+    const char *source = pipe_copy_renew(path, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "tokens file %s", path);
+    FILE *file = fopen(source, "re");
     if (file == NULL) {
         int code = errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
         error_system(error, errno, "tokens file %s", path);

@@ -38,6 +38,16 @@ int token_text_make(char text[TOKEN_TEXT_SIZE], struct error *error)
     return 0;
 }
 
+int token_text_check_library(struct error *error)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    if (SHA256((const uint8_t *)"", 0, digest) != NULL)
+        return 0;
+    return error_set(error, ERR_UNAVAILABLE,
+                     "OpenSSL cannot compute SHA-256: check the providers in its configuration "
+                     "(openssl.cnf, or OPENSSL_CONF)");
+}
+
 void token_text_digest(struct slice text, uint8_t ret_digest[TOKEN_DIGEST_SIZE])
 {
     static_assert(TOKEN_DIGEST_SIZE == SHA256_DIGEST_LENGTH, "SHA-256");

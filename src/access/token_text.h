@@ -18,6 +18,8 @@ int token_text_make(char text[TOKEN_TEXT_SIZE], struct error *error);
 /* Writes bytes in base64url without padding, with a terminating NUL. */
 void token_text_encode(const uint8_t *bytes, size_t count, char *text);
 
+/* Returns an error if OpenSSL cannot hash. token_text_digest() relies on that check. */
+int token_text_check_library(struct error *error);
 void token_text_digest(struct slice text, uint8_t ret_digest[TOKEN_DIGEST_SIZE]);
 /* Takes the same time for all digests. */
 bool token_digest_equal(const uint8_t a[TOKEN_DIGEST_SIZE], const uint8_t b[TOKEN_DIGEST_SIZE]);

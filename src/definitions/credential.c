@@ -1,6 +1,7 @@
 #include "credential.h"
 
 #include "base/bounds.h"
+#include "base/pipe_copy.h"
 #include "base/text_file.h"
 
 #include <assert.h>
@@ -35,9 +36,10 @@ static const char *why_unusable(int number, size_t length)
 json_t *credential_read(const char *path, const char **ret_why)
 {
     char text[CREDENTIAL_BYTES_MAX];
-    FILE *file = fopen(path, "re");
+    const char *source = pipe_copy_renew(path, NULL);
+    FILE *file = source == NULL ? NULL : fopen(source, "re");
     size_t length = file == NULL ? 0 : fread(text, 1, sizeof text, file);
-    int number = file == NULL || ferror(file) ? errno : 0;
+    int number = source == NULL ? EPIPE : file == NULL || ferror(file) ? errno : 0;
     bool whole = length < sizeof text && number == 0;
     if (ret_why != NULL)
         *ret_why = why_unusable(number, length);

@@ -3,6 +3,7 @@
 #include "base/certificate.h"
 #include "base/codec.h"
 #include "base/endpoint.h"
+#include "base/pipe_copy.h"
 
 #include <curl/curl.h>
 #include <jansson.h>
@@ -56,7 +57,7 @@ static CURLcode add_authorities(CURL *easy, void *tls, void *context)
     (void)easy;
     for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities; i++)
         if (join->authorities[i] != NULL)
-            (void)SSL_CTX_load_verify_file(tls, join->authorities[i]);
+            (void)SSL_CTX_load_verify_file(tls, pipe_copy_path(join->authorities[i]));
     ERR_clear_error(); /* The TLS handshake reports a missing authority. */
     return CURLE_OK;
 }

@@ -1,6 +1,7 @@
 #include "cluster_secret.h"
 
 #include "base/logger.h"
+#include "base/pipe_copy.h"
 #include "base/setting_text.h"
 #include "base/utf8.h"
 
@@ -56,7 +57,10 @@ static int read_file(const char *path, bool may_be_missing, struct cluster_secre
                      struct error *error)
 {
     struct raw raw = {0};
-    FILE *file = fopen(path, "re");
+    const char *source = pipe_copy_renew(path, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "the cluster secret in %s", path);
+    FILE *file = fopen(source, "re");
     if (file == NULL && errno == ENOENT && may_be_missing) {
         ret->length = 0;
         return 0;

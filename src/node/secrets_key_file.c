@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/logger.h"
+#include "base/pipe_copy.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -12,7 +13,10 @@ int secrets_key_file_read(const char *path, struct seal_file *ret, struct error 
 {
     char text[FILE_BYTES + 1];
     int rc;
-    FILE *file = fopen(path, "re");
+    const char *source = pipe_copy_renew(path, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "--secrets-key-file");
+    FILE *file = fopen(source, "re");
     if (file == NULL)
         return error_system(error, errno, "--secrets-key-file");
     setvbuf(file, NULL, _IONBF, 0); /* Its buffer would not be wiped. */

@@ -1,5 +1,7 @@
 #include "target_proxy_setting.h"
 
+#include "base/pipe_copy.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -22,7 +24,10 @@ void target_proxy_hide(char *url)
 
 int target_proxy_read(const char *path, char ret_url[TARGET_PROXY_FILE_SIZE], struct error *error)
 {
-    int file = open(path, O_RDONLY | O_CLOEXEC);
+    const char *source = pipe_copy_renew(path, error);
+    if (source == NULL)
+        return error_wrap(error, ERR_INVALID, "--target-proxy-file: %s", path);
+    int file = open(source, O_RDONLY | O_CLOEXEC);
     ssize_t got = file < 0 ? -1 : read(file, ret_url, TARGET_PROXY_FILE_SIZE - 1);
     int reason = errno;
     if (file >= 0)

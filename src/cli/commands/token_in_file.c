@@ -41,7 +41,7 @@ int token_in_file_create(const struct invocation *invocation, struct token *toke
 {
     struct error error = {0};
     char text[TOKEN_TEXT_SIZE];
-    if (token_text_make(text, &error) != 0)
+    if (token_text_check_library(&error) != 0 || token_text_make(text, &error) != 0)
         return failed(&error);
     token_text_digest(slice_of(text, TOKEN_TEXT_LENGTH), token->digest);
     if (token_file_add(flag_text(invocation, "file"), token, &error) != 0)

@@ -1,5 +1,6 @@
 """The Debian packages in the folder POSTOFFICE_RELEASE, each in a Debian of its own."""
 
+import json
 import os
 import re
 import shutil
@@ -10,7 +11,7 @@ import pytest
 
 from debian_system import ADDRESS, DebianSystem, run
 from manual import blocks, replace
-from node import PATIENCE, wait_until
+from node import PATIENCE, ROOT, wait_until
 
 RELEASE = os.environ.get("POSTOFFICE_RELEASE")
 DATA = "/var/lib/postoffice"
@@ -154,6 +155,36 @@ def test_its_life(system, package, receiver, tmp_path):
     assert not (system.tree / "etc" / "postoffice" / "postoffice.env").exists()
 
 
+def rotate_key(systems, client):
+    """As docs/security.md says, but one follower first gets a file that only root can read."""
+    (rotate,) = blocks("docs/security.md", under="Rotate the key")
+    (copy,) = re.findall("`(install [^`]*)`", (ROOT / "docs/security.md").read_text())
+    first = systems[0]
+
+    def status():
+        return first.run(*client, "status")
+
+    def key():
+        return re.search(r"secrets\.key +(\w+)", status())[1]
+
+    old = key()
+    first.run(*client, "topic", "create", "hidden", "--origin-host=https://me:word@example.com/")
+    leader = json.loads(first.run(*client, "status", "--json"))["data"]["leader"]
+    number = 3 if leader == 2 else 2
+    first.run("sh", "-ec", f"cd /etc/postoffice\n{rotate}")
+    for each in systems[1:]:
+        shutil.copy(first.tree / "etc/postoffice/secrets-key", each.tree / "root")
+    systems[number - 1].run("install", "-m", "600", "/root/secrets-key", "/etc/postoffice")
+    wait_until(lambda: f"node {number}: It cannot reload --secrets-key-file" in status(), "told")
+    assert key() == old
+    for each in systems[1:]:
+        each.run("sh", "-ec", f"cd /root; {copy}")
+    wait_until(lambda: key() != old and "is healthy" in status(), "the rotation is over")
+    for each in systems:
+        each.run("systemctl", "restart", "postoffice")
+    wait_until(lambda: subprocess.run(first.inside(*client, "status")).returncode == 0, "all run")
+
+
 def test_a_cluster_of_three(system, package):
     """As docs/cluster.md says: two files on each machine, and the lines under "A
     cluster". The settings file also asks for a key for stored secrets."""
@@ -196,6 +227,7 @@ def test_a_cluster_of_three(system, package):
         wait_until(lambda: [members(each) for each in systems] == [3, 3, 3], "all are members")
         system.run(*client, "topic", "create", "orders", "--origin-host=example.com")
         wait_until(lambda: "secrets.key" in system.run(*client, "status"), "it has a key")
+        rotate_key(systems, client)
         systems[1].run("systemctl", "stop", "postoffice")
         assert systems[2].run(*client, "send", "--topic=orders", "1").strip() == "1"
     finally:

@@ -108,6 +108,28 @@ static void test_more_figures_than_known(void **state)
     encoder_close(&bytes);
 }
 
+/* They come last, where a member of 1.4.0 skips what it does not know. */
+static void test_unreloaded_files_follow_the_older_figures(void **state)
+{
+    struct peers peers = {0};
+    struct encoder older = {0}, bytes = {0};
+    struct peer_report report = {.node_id = 2, .figures.first_key = 7};
+    (void)state;
+    peer_report_encode(&older, &report, FEATURE_LEVEL_SEALED);
+    report.figures.refused_files = 3;
+    report.figures.detached_files = 4;
+    peer_report_encode(&bytes, &report, FEATURE_LEVEL_SEALED);
+    assert_int_equal(bytes.length, older.length + 8);
+    assert_memory_equal(bytes.data + older.length - 8, "\7\0\0\0\0\0\0\0\3\0\0\0\4\0\0\0", 16);
+    report.figures.first_key = bytes.length = 0;
+    peer_report_encode(&bytes, &report, FEATURE_LEVEL_SEALED);
+    assert_true(peers_receive(&peers, encoder_slice(&bytes), NOW_MS, WALL_MS));
+    assert_int_equal(peers_find(&peers, 2)->figures.refused_files, 3);
+    assert_int_equal(peers_find(&peers, 2)->figures.detached_files, 4);
+    encoder_close(&older);
+    encoder_close(&bytes);
+}
+
 static void test_malformed_reports_are_ignored(void **state)
 {
     struct peers peers = {0};
@@ -160,6 +182,7 @@ int main(void)
         cmocka_unit_test(test_report_is_stored),
         cmocka_unit_test(test_members_of_two_versions),
         cmocka_unit_test(test_more_figures_than_known),
+        cmocka_unit_test(test_unreloaded_files_follow_the_older_figures),
         cmocka_unit_test(test_malformed_reports_are_ignored),
         cmocka_unit_test(test_median_shows_the_wrong_clock),
         cmocka_unit_test(test_of_two_clocks_the_other_counts),

@@ -1,0 +1,40 @@
+/* reload_faults.h - the files that a node cannot reload. It goes on with their old content, so a
+ * revoked token may still work, and the next start may fail. No I/O, no clock. Thread: the loop. */
+#ifndef POSTOFFICE_HTTP_RELOAD_FAULTS_H
+#define POSTOFFICE_HTTP_RELOAD_FAULTS_H
+
+#include <stdint.h>
+
+/* Files that are read together count as one. Members report masks with the bit 1 << value, so add
+ * new values at the end. */
+enum reloaded_file {
+    RELOADED_TOKENS,
+    RELOADED_SEAL_KEYS,
+    RELOADED_CLUSTER_SECRETS,
+    RELOADED_API_CERTIFICATE,
+    RELOADED_CLUSTER_CERTIFICATE,
+    RELOADED_TARGET_CA,
+    RELOADED_TARGET_PROXY,
+    RELOADED_EVENT_TYPES,
+    RELOADED_PUBSUB_CREDENTIALS,
+    RELOADED_DEFINITIONS,
+    RELOADED_FILES
+};
+
+struct reloaded_traits {
+    const char *label; /* The first setting, without dashes. */
+    const char *flags; /* All settings, for a sentence. */
+    uint32_t grace_ms; /* The time for which a refusal is no fault yet. */
+};
+extern const struct reloaded_traits reloaded_traits[RELOADED_FILES];
+
+struct reload_faults {
+    /* The time since which each file has been refused, by clock_ms(); 0: it is not refused. */
+    uint64_t refused_ms[RELOADED_FILES];
+    uint32_t detached; /* The mask of the files for which file_is_detached() holds. */
+};
+
+/* Returns the mask of the files that have been refused for longer than their grace. */
+uint32_t reload_faults_refused(const struct reload_faults *faults, uint64_t now_ms);
+
+#endif
