@@ -95,8 +95,8 @@ class Node:
         self.post("/api/topics", {"name": TOPIC, "origin_host": "bench.invalid"})
         return self
 
-    def _request(self, method, path, body=None):
-        headers = {"content-type": "application/json"} if body else {}
+    def _request(self, method, path, body=None, content_type="application/json"):
+        headers = {"content-type": content_type} if body else {}
         self.connection.request(method, path, body, headers)
         response = self.connection.getresponse()
         answer = response.read()
@@ -107,6 +107,11 @@ class Node:
     def post(self, path, body=None):
         body = json.dumps(body) if isinstance(body, dict) else body
         return json.loads(self._request("POST", path, body))
+
+    def post_lines(self, path: str, lines: str) -> None:
+        answer = self._request("POST", path, lines, "application/x-ndjson")
+        if b'"error"' in answer:
+            sys.exit(f"bench: POST {path}: {answer[:500]!r}")
 
     def get(self, path):
         return json.loads(self._request("GET", path))

@@ -15,6 +15,7 @@ from terminal import run_on_terminal
 DROPS = {"max_backlog_bytes": 10**8, "when_full": "drop_oldest"}
 WAITING, DEAD = {"active": False}, {"dead_statuses": [422]}
 DELIVERED = {"success_statuses": [422]}
+PUBLISHERS_OPTIONS = ("dead_letter_seconds", "expire_after_seconds", "collapse_seconds")
 # The options of the topic and of its publisher, the flag, and words of the question.
 CHANGES = [
     (DROPS, WAITING, "--max-backlog-bytes=20", "quota of 20 B, it would drop its oldest"),
@@ -27,6 +28,9 @@ CHANGES = [
     ({}, DEAD, "--dead-letter-seconds=7", "(3 dead). Dead letters would be discarded after 7s"),
     ({}, {**WAITING, "dead_letter_seconds": 60}, "--expire-after-seconds=7", "at the age of 7s"),
     ({}, {**WAITING, "expire_after_seconds": 60}, "--dead-letter-seconds=7", "at the age of 1m"),
+    ({}, {**WAITING, "ordering": "key"}, "--collapse-seconds=5", "3 waiting messages. It would"),
+    ({}, {**WAITING, "ordering": "key", "collapse_seconds": 9}, "--collapse-seconds=5", None),
+    ({}, {**DELIVERED, "ordering": "key"}, "--collapse-seconds=5", None),
     (DROPS, WAITING, "--max-backlog-bytes=20MiB", None),
     ({**DROPS, "max_backlog_bytes": 3200}, WAITING, "--retention-seconds=1d", None),
     (DROPS, DELIVERED, "--max-backlog-bytes=20", None),
@@ -67,7 +71,7 @@ def test_a_terminal_asks_exactly_if_undelivered_messages_can_go(node, fill):
     for number, (topic, publisher, flag, words) in enumerate(CHANGES):
         identity = fill(f"t{number}", topic, publisher)
         option = flag[2:].split("=")[0].replace("-", "_")
-        is_publishers = option in ("dead_letter_seconds", "expire_after_seconds")
+        is_publishers = option in PUBLISHERS_OPTIONS
         kind, which = ("publisher", identity) if is_publishers else ("topic", f"t{number}")
 
         def stored():

@@ -2780,9 +2780,14 @@ export interface components {
                 blocking_message?: number;
                 /**
                  * Format: int64
-                 * @description Id of the later message that replaces it.
+                 * @description Id of the latest message with the same key.
                  */
                 superseded_by?: number;
+                /**
+                 * Format: int64
+                 * @description How long queued messages gather.
+                 */
+                collapse_seconds?: number;
                 /** @description The ordering key that the message waits for. */
                 key?: string;
                 /**
@@ -3198,7 +3203,7 @@ export interface components {
             matched: number | null;
             /**
              * Format: int64
-             * @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes, as far as they were counted within a second.
+             * @description Only in the response that starts the replay: how many of its messages the publisher's current filter excludes or `collapse_seconds` skips, as far as they were counted within a second.
              */
             outside_filter?: number;
             /**
@@ -3278,7 +3283,7 @@ export interface components {
             matched: number;
             /**
              * Format: int64
-             * @description How many of them the publisher's current filter excludes.
+             * @description How many of them the publisher's current filter excludes, or `collapse_seconds` skips.
              */
             outside_filter?: number;
             /** @description false: not all messages were examined. */

@@ -47,15 +47,26 @@ export function topicRemovals(before: Topic, changes: Partial<Topic>): string {
 }
 
 /** An expired message is a dead letter, so only dead_letter_seconds makes expiry a loss. */
-export function publisherRemovals(before: Publisher, changes: Partial<Publisher>): string {
+function byDiscarding(before: Publisher, changes: Partial<Publisher>): string[] {
     const { dead_letter_seconds: kept, expire_after_seconds: expiry } = { ...before, ...changes }
     const discardsSooner = isLowered(before.dead_letter_seconds, kept)
     const losesWaiting =
         before.backlog > 0 && limit(kept) + limit(expiry) < Infinity && (discardsSooner || isLowered(before.expire_after_seconds, expiry))
-    if (!losesWaiting && !(discardsSooner && before.dead > 0)) return ''
+    if (!losesWaiting && !(discardsSooner && before.dead > 0)) return []
     return [
         term`The publisher has ${countedTerm(before.backlog, 'waiting message')} and ${countedTerm(before.dead, 'dead letter')}.`,
         ...(losesWaiting ? [term`Waiting messages become dead letters at the age of ${time(expiry)}.`] : []),
         term`Dead letters are discarded after ${time(kept)}, and are then removed like delivered messages.`,
-    ].join(' ')
+    ]
+}
+
+function byCollapsing(before: Publisher, changes: Partial<Publisher>): string[] {
+    const begins = limit(before.collapse_seconds) === Infinity && limit(changes.collapse_seconds) < Infinity
+    if (!begins || before.backlog < 2) return []
+    return [term`Of the ${countedTerm(before.backlog, 'waiting message')}, only the latest of each ordering key is sent. The others are skipped.`]
+}
+
+/** Gives '' if the change removes nothing. */
+export function publisherRemovals(before: Publisher, changes: Partial<Publisher>): string {
+    return [...byDiscarding(before, changes), ...byCollapsing(before, changes)].join(' ')
 }

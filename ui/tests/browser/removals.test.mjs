@@ -39,6 +39,26 @@ for (const { option, status, count, words } of [
     })
 }
 
+test('collapse_seconds skips a backlog only after a yes, and a skipped message names its successor', async (t) => {
+    const { cluster, receiver } = await node()
+    await cluster.api('POST', '/api/topics', { name: 'prices' })
+    const { id } = await cluster.api('POST', '/api/publishers', { topic: 'prices', target: `${receiver.url}/prices`, ordering: 'key', active: false })
+    const publish = async (payload) => (await cluster.api('POST', '/api/messages', { topic: 'prices', key: 'tea', payload })).id
+    const [first, , last] = [await publish(1), await publish(2), await publish(3)]
+    const page = await open(t, cluster.nodes[0].url, `publishers/${id}/edit?field=collapse_seconds`)
+    await page.locator('[data-option=collapse_seconds]').fill('1')
+    await press(page, 'Save')
+    await says(page.getByRole('dialog'), /Of the 3 waiting messages, only the latest/)
+    await press(page.getByRole('dialog'), 'Save and remove')
+    await says(page, /only the latest of each key, every 1\ss/)
+    await cluster.api('POST', `/api/publishers/${id}/resume`, {})
+    await until('two are skipped', async () => (await cluster.api('GET', `/api/publishers/${id}`)).filtered === 2)
+    await page.goto(page.url().replace(`publishers/${id}`, `messages/${first}`))
+    await says(page, `The message was skipped, because message ${last} is a later one`)
+    await press(page, `Show message ${last}`, 'link')
+    await page.waitForURL(`**/messages/${last}`)
+})
+
 test('the line for pages without script is hidden while the script loads', async (t) => {
     const { cluster } = await node()
     const page = await open(t, cluster.nodes[0].url, 'topics')
