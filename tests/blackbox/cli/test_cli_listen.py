@@ -10,6 +10,7 @@ import time
 import pytest
 
 from node import run_program
+from steps.batches import deliver_backlog
 from steps.docs import KEY, SECRET
 from steps.messages import replay, wait_done
 from terminal import Terminal, assert_harmless, plain
@@ -177,3 +178,19 @@ def test_wrong_usage(listen):
         assert (done.returncode, "hush" in done.stderr) == (2, False), done
     done = run_program("listen", str(listen().port))
     assert (done.returncode, "already in use" in done.stderr) == (1, True)
+
+
+@pytest.mark.parametrize(
+    "batch, body",
+    [
+        ("array", '    [\n      [1, 2],\n      {"a": 3}\n    ]\n'),
+        ("lines", '    [1, 2]\n    {"a": 3}\n'),
+    ],
+)
+def test_a_batch_has_a_line_for_each_item(shared, name, listen, batch, body):
+    listener = listen(f"--secret={SECRET}")
+    payloads = [[1, 2], {"a": 3}]
+    deliver_backlog(shared, listener.url, payloads, name, batch=batch, secret=SECRET)
+    listener.terminal.wait_for(lambda text: plain(text).endswith(body), "the whole batch")
+    assert ", batch of 2 -> 200" in listener.request(1)
+    assert "signature is valid" in listener.request(1)
