@@ -31,8 +31,10 @@ class SlowReceiver(BaseHTTPRequestHandler):
 
 def drain_backlog(node: Node, topic: str, publisher: int, messages: int) -> tuple[float, float]:
     """Returns the seconds and the CPU seconds for each message."""
-    before = node.get(f"/api/publishers/{publisher}")["data"]["delivered"]
     fill(node, topic, messages, PAYLOAD_BYTES)
+    before = node.get(f"/api/publishers/{publisher}")["data"]["delivered"]
+    while node.metric("postoffice_backlog_messages") < messages:  # drain() watches this metric.
+        time.sleep(0.05)
     seconds, cpu = drain(node, [publisher])
     node.post(f"/api/publishers/{publisher}/pause")
     if node.get(f"/api/publishers/{publisher}")["data"]["delivered"] != before + messages:
@@ -72,7 +74,8 @@ def measure_unordered(node: Node, messages: int) -> None:
                 cpu = drain_backlog(node, batch, publishers[batch], messages // TURNS)[1]
                 used[batch].append(cpu * 1e6)
         single, batched = (statistics.median(used[batch]) for batch in SIDES)
-        print(f"| unordered: CPU µs/message | {single:.1f} | {batched:.1f} | {batched / single:.2f} |")
+        what = "unordered: CPU µs/message"
+        print(f"| {what} | {single:.1f} | {batched:.1f} | {batched / single:.2f} |")
     finally:
         receiver.close()
 

@@ -15,11 +15,9 @@ test('a publisher gets batches, and the form names an option that does not go wi
     await page.getByLabel('Messages per request').fill('500')
     await press(page, 'Save')
     await says(page, 'cannot be at_most_once with batch')
-    if (process.env.SHOT) await page.screenshot({ path: '/tmp/b_form.png', fullPage: true })
 
     await page.getByLabel('When it is not known whether a message arrived').selectOption('at_least_once')
     await press(page, 'Save')
     await says(page, 'up to 500 messages per request, as JSON lines')
-    if (process.env.SHOT) await page.screenshot({ path: '/tmp/b_page.png', fullPage: true })
     await cluster.api('DELETE', '/api/topics/batched?force=true')
 })
