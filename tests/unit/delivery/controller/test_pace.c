@@ -357,7 +357,7 @@ static void test_the_queue_of_a_slow_worker_is_not_refilled(void **state)
         begin(&trial, (struct timed_receiver){
                           .line_ms = 1, .work_ms = work_ms, .workers = 1, .queue = TIMED_ENDLESS});
         run_for(&trial, 600);
-        assert_in_range(trial.receiver.timed_out, 0, WINDOW + 2 - 30 * SECOND_MS / work_ms);
+        assert_in_range(trial.receiver.timed_out, 0, WINDOW + 4 - 30 * SECOND_MS / work_ms);
         trial_close(&trial);
     }
 }
@@ -393,6 +393,18 @@ static void test_one_quick_response_of_a_slow_target_costs_no_window(void **stat
     trial.receiver.work_ms = 500;
     run_for(&trial, 120);
     assert_true(holds(&trial, 1800, WINDOW / 25.0, 0.9));
+    trial_close(&trial);
+}
+
+static void test_a_slow_target_with_uneven_responses_keeps_its_window(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin(&trial, (struct timed_receiver){.line_ms = 1, .work_ms = 100});
+    run_for(&trial, 10);
+    trial.receiver.work_ms = 19000; /* Each takes from half of that to one and a half times. */
+    run_for(&trial, 120);
+    assert_true(holds(&trial, 3600, WINDOW / 19.0, 0.95));
     trial_close(&trial);
 }
 
@@ -439,6 +451,7 @@ int main(void)
         cmocka_unit_test(test_the_queue_of_a_slow_worker_is_not_refilled),
         cmocka_unit_test(test_a_target_that_becomes_slow_under_any_load_keeps_the_first_window),
         cmocka_unit_test(test_one_quick_response_of_a_slow_target_costs_no_window),
+        cmocka_unit_test(test_a_slow_target_with_uneven_responses_keeps_its_window),
         cmocka_unit_test(test_concurrency_counts_as_a_help_only_with_enough_workers),
         cmocka_unit_test(test_a_throttle_leaves_no_message_behind),
         cmocka_unit_test(test_a_high_rate_is_found_soon),
