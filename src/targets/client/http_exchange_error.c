@@ -111,8 +111,12 @@ const char *http_exchange_proxy_text(struct http_exchange *exchange, enum reques
                                      long refusal)
 {
     const char *name = exchange->rules->proxy->name;
-    if (refusal == 407)
-        return say(exchange, "the proxy %.150s answered 407: it wants other credentials", name);
+    /* Proxies use both statuses for both causes. */
+    if (refusal == 407 || refusal == 403)
+        return say(
+            exchange,
+            "the proxy %.150s answered %ld: it wants other credentials, or it denies this target",
+            name, refusal);
     if (refusal != 0)
         return say(exchange, "the proxy %.150s answered %ld instead of connecting to the target",
                    name, refusal);

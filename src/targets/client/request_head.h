@@ -14,6 +14,8 @@
 /* Returns whether the URL goes into a request as it stands, and its path with the query, which may
  * be empty. */
 bool request_head_takes(struct slice url, struct slice *ret_path);
+/* Returns whether that holds for the URL's host, whatever the path. */
+bool request_head_takes_host(struct slice url);
 
 /* Writes the head of a request with a body. Of `headers`, which have the form that libcurl wants, "name;" has an
  * empty value, and "name:" stands for none. */

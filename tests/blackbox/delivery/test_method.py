@@ -15,8 +15,8 @@ def test_each_way_to_a_target_uses_it(node, receiver, new_forward):
     wait_level(node)
     node.topic()
     new_forward([node], receiver.url)
-    # A path with "/." is left to libcurl.
-    ways = (f"{receiver.url}/own", f"{receiver.url}/.curl", "pull://anonymous/pulled")
+    # A path with "/./" is left to libcurl.
+    ways = (f"{receiver.url}/own", f"{receiver.url}/./curl", "pull://anonymous/pulled")
     publishers = {
         node.publisher(f"{way}/{method}", method=method)["id"]: method
         for way in ways
@@ -33,7 +33,7 @@ def test_each_way_to_a_target_uses_it(node, receiver, new_forward):
         assert tried.json()["data"]["test"]["status"] == 200, tried
     assert sorted((each.path, each.method, each.body) for each in receiver.arrived()) == sorted(
         (f"/hook/{way}/{method}", method, b"%d" % payload)
-        for way in ("own", ".curl", "pulled")
+        for way in ("own", "curl", "pulled")
         for method in METHODS
         for payload in range(4)
     )

@@ -40,10 +40,10 @@ def failure(node, publisher):
 
 @pytest.mark.parametrize("header", [b"keep-alive: timeout=30", b"connection: close"])
 def test_no_connection_or_session_shares_trust(trusting, authority, own, endpoint, name, header):
-    """The node trusts `authority`. libcurl itself sends to the second path."""
+    """The node trusts `authority`. libcurl itself sends to the paths with a dot."""
     wait_level(trusting)
     trusting.topic(name)
-    trusts = {"/a": None, "/./b": None, "/c": own, "/d": authority}
+    trusts = {"/a": None, "/./b": None, "/c": own, "/d": authority, "/./e": own, "/./f": authority}
     for issuer in (own, authority):
         url = endpoint(issuer.server("localhost"), header)
         expected = {}

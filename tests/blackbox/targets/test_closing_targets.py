@@ -86,7 +86,7 @@ def costly(tmp_path_factory):
     return place / "certificate", place / "key"
 
 
-@pytest.fixture
+@pytest.fixture(params=["", "/./"])  # libcurl itself sends to the second path.
 def costly_publisher(trusting, authority, costly, name, request):
     """Makes a publisher that needs a full handshake for each message; returns its id."""
     certificate, key = costly
@@ -99,7 +99,7 @@ def costly_publisher(trusting, authority, costly, name, request):
     wait_level(trusting)
     trusting.topic(name)
     return lambda **options: trusting.publisher(
-        receiver.url, name, client_certificate=certificate.read_text(),
+        receiver.url + request.param, name, client_certificate=certificate.read_text(),
         client_key=key.read_text(), **options)["id"]
 
 

@@ -26,7 +26,7 @@ from steps.upgrade import wait_level
 
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
 
-WAYS = ["http", "https", "own authority", "HTTP/2", "proxy", "tunnel", "forward"]
+WAYS = ["http", "https", "libcurl", "HTTP/2", "proxy", "tunnel", "forward"]
 
 
 def speak_http1(connection, answer):
@@ -96,12 +96,10 @@ def subscribe(new_node, new_service, new_forward, authority, request):
         flags, security = [f"--target-ca={authority.file}"], {}
         if way == "HTTP/2":
             security["http2"] = authority.server("localhost", protocols=["h2"])
-        elif way in ("https", "own authority", "tunnel"):
+        elif way in ("https", "libcurl", "tunnel"):
             security["tls"] = authority.server("localhost")
         service = new_service(status_of, **security)
-        if way == "own authority":
-            options["ca_certificate"] = authority.file.read_text()
-        elif way == "proxy":  # The proxy's own pods respond.
+        if way == "proxy":  # The proxy's own pods respond.
             flags.append(f"--target-proxy=http://127.0.0.1:{service.server.port}")
         elif way == "tunnel":
             proxy = ForwardProxy().up()
@@ -110,7 +108,8 @@ def subscribe(new_node, new_service, new_forward, authority, request):
         node = new_node(*flags)
         wait_level(node)
         node.topic()
-        node.publisher(TARGET if way == "forward" else service.url, **options)
+        urls = {"forward": TARGET, "libcurl": service.url + "/./"}
+        node.publisher(urls.get(way, service.url), **options)
         if way == "forward":
             new_forward([node], service.url)
         return node, service
@@ -184,7 +183,7 @@ def test_the_request_after_a_failure_takes_no_idle_connection(subscribe):
     assert service.pods[4] == 4
 
 
-@pytest.mark.parametrize("way", ["https", "own authority"])
+@pytest.mark.parametrize("way", ["https", "libcurl"])
 def test_failures_cost_one_connection_a_second(subscribe, way):
     node, service = subscribe(
         way, lambda _, payload: 404 if payload % 2 else 200, dead_statuses=[404], max_in_flight=1

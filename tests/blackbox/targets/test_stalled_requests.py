@@ -146,9 +146,9 @@ def test_a_stalled_upload_says_how_much_has_arrived(sending, way):
     assert 0 < int(told[1]) < 1_000_000 < int(told[2])
 
 
-@pytest.mark.parametrize("has_certificate", [False, True])
+@pytest.mark.parametrize("path", ["", "/./"])  # libcurl itself sends to the second one.
 def test_a_success_status_counts_while_the_end_of_tls_is_on_its_way(
-    new_node, authority, request, has_certificate
+    new_node, authority, request, path
 ):
     """On a line with delay, the node's close_notify is not acknowledged when it closes."""
     done = threading.Event()
@@ -163,12 +163,10 @@ def test_a_success_status_counts_while_the_end_of_tls_is_on_its_way(
 
     receiver = RawReceiver(serve, tls=authority.server("localhost"))
     request.addfinalizer(receiver.close)
-    certificate, key = (file.read_text() for file in authority.issue("shop"))
-    options = {"client_certificate": certificate, "client_key": key} if has_certificate else {}
     node = new_node(f"--target-ca={authority.file}")
     wait_level(node)
     node.topic()
-    publisher = node.publisher(receiver.url, success_statuses=[409], max_attempts=1, **options)
+    publisher = node.publisher(receiver.url + path, success_statuses=[409], max_attempts=1)
     message = node.publish(1)["id"]
     node.wait_backlog(publisher["id"])
     assert node.message(message)["state"] == "delivered"
