@@ -202,6 +202,17 @@ def test_a_batch_that_the_target_refuses_is_flagged_and_not_halved(shared, name,
     assert not first.marked and all(request.marked for request in later)
 
 
+@pytest.mark.parametrize("ordering", ["none", "strict"])
+def test_a_batch_that_never_fits_the_targets_limit_shrinks(shared, name, new_receiver, ordering):
+    """The limit counts items, and allows a smaller burst than chunk_size."""
+    receiver = new_receiver(lambda request: Reply(429 if len(items_of(request)) > 30 else 200))
+    publisher = deliver_backlog(shared, receiver.url, range(100), name, ordering=ordering)
+    receiver.wait_for(lambda got: any(len(items_of(each)) <= 30 for each in got), "a batch fits")
+    receiver.behaviour = ok
+    shared.wait_backlog(publisher)
+    assert shared.publisher_state(publisher)["delivered"] == 100
+
+
 def test_removing_it_keeps_the_order_of_a_failed_batch(node, new_receiver):
     """The later messages of the batch are due before the first one."""
     receiver = new_receiver(fail(429, headers={"retry-after": "2"}))
