@@ -2,6 +2,7 @@
  * Finds a repair that loses a delivery, changes an intact store or disables authentication. */
 #include "tests/unit/storage/trial.h"
 
+#include "storage/model/feature_level.h"
 #include "storage/query/view.h"
 #include "storage/repair/repair.h"
 
@@ -229,6 +230,57 @@ static void test_no_delivery_is_lost_with_another_record(void **state)
     with_histories(lose_each);
 }
 
+/* Opens three messages of a strict order that blocks, and lets the first one fail. */
+static void open_behind_failure(struct fixture *fixture, enum batch_format batch, bool had_batch)
+{
+    static const uint64_t open[] = {1, 2, 3};
+    const struct topic_options topic = fixture_topic("orders");
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://a/")};
+    struct encoder entry = {0};
+    uint32_t count;
+    create.options.ordering = ORDERING_STRICT;
+    create.options.on_poison = POISON_BLOCK;
+    create.options.batch = batch;
+    create.options.had_batch = had_batch;
+    command_level_encode(&entry, 1000,
+                         &(struct command_level){FEATURE_LEVEL_KNOWN, slice_text("test")});
+    command_topic_create_encode(&entry, 1000, &topic);
+    command_publisher_create_encode(&entry, 1000, &create);
+    encode_messages(&entry, 2000, 1, 3, "{}");
+    fixture_apply(fixture, &entry, &count);
+    encode_grant(&entry, 2000, 1, 1, 3, 3, open, 3);
+    assert_int_equal(fixture_apply_one(fixture, &entry).code, 0);
+    encode_outcome(&entry, 2000, 1, 1, DELIVERY_RETRYING, 500, 9000);
+    assert_int_equal(fixture_apply_one(fixture, &entry).count, 1);
+    fixture_commit(fixture);
+    encoder_close(&entry);
+}
+
+/* Only a batch can be open there, also if the option has just been removed. */
+static void test_a_batch_behind_a_blocking_message_is_flagged_when_progress_is_lost(void **state)
+{
+    (void)state;
+    for (int is_removed = 0; is_removed <= 1; is_removed++) {
+        struct fixture fixture;
+        fixture_open(&fixture);
+        open_behind_failure(&fixture, is_removed ? BATCH_NONE : BATCH_ARRAY, is_removed);
+        close_store(&fixture);
+        assert_true(fixture_damage(&fixture, DATABASE_PROGRESS, 0, FIXTURE_ONE_BYTE));
+        assert_int_equal(repair(&fixture).deleted, 1);
+        struct view *view = look(&fixture);
+        for (uint64_t id = 2; id <= 3; id++) {
+            struct message_view message;
+            assert_int_equal(query_message(view, id, &fixture.arena, &message, NULL), 0);
+            assert_int_equal(message.deliveries[0].state, DELIVERY_RETRYING);
+            assert_true(message.deliveries[0].maybe_duplicate && message.deliveries[0].ordered);
+        }
+        view_end(view);
+        expect_sound(&fixture);
+        fixture_close(&fixture);
+    }
+}
+
 static uint32_t noticed;
 
 /* The repair is switched off: the record is only deleted. */
@@ -282,6 +334,7 @@ int main(void)
         cmocka_unit_test(test_one_wrong_bit_is_corrected),
         cmocka_unit_test(test_an_index_is_derived_again),
         cmocka_unit_test(test_no_delivery_is_lost_with_another_record),
+        cmocka_unit_test(test_a_batch_behind_a_blocking_message_is_flagged_when_progress_is_lost),
         cmocka_unit_test(test_deliveries_are_lost_without_the_repair),
         cmocka_unit_test(test_a_store_without_its_identity_stays_as_it_is),
     };
