@@ -120,3 +120,15 @@ def test_a_backlog_of_large_messages_stays_out_of_memory(new_node, new_receiver,
     wait_until(has_timed_out, "a request has timed out")
     grown_mib = (most - before) // 1024
     assert grown_mib < count / 3
+
+
+def test_the_limit_on_memory_leaves_room_for_a_full_request_to_pubsub(new_node, request):
+    """A request takes what one read of the store returns, which is up to 1 MiB."""
+    google = PubSub().up()
+    request.addfinalizer(google.down)
+    node = new_node(f"--pubsub-endpoint={google.endpoint}", "--pubsub-project=shop")
+    level_reached(node)
+    node.topic()
+    node.publish_many(["x" * 30_000] * 30)
+    node.wait_backlog(node.publisher("orders-out", type="pubsub", max_in_flight=1)["id"])
+    assert len(google.payloads()) == 30 and len(google.arrived()) == 1
