@@ -57,12 +57,24 @@ class Publisher:
     gives_up: bool = False  # A rejection makes a dead letter.
     at_most_once: bool = False
     expires: bool = False  # Overnight.
+    collapses: bool = False
+    batches: bool = False
     id: int = None
     deliveries: dict = field(default_factory=dict, repr=False)  # Message: set of outcomes.
     restored: tuple = field(default=(), repr=False)  # The original cluster may send these.
 
     def wants(self, message, outcome=Outcome()):
         return outcome.had_turn or self.tenants is None or message.tenant in self.tenants
+
+    def may_skip(self, message):
+        """Whether collapse_seconds can replace it. When in doubt, the node may send it anyway."""
+        messages = list(self.deliveries)
+        return self.collapses and message.key is not None and any(
+            later.key == message.key
+            and self.wants(later)
+            and self.states(later) - {"discarded", "filtered"}
+            for later in messages[messages.index(message) + 1:]
+        )
 
     def rejects(self, message):
         return self.target == "picky" and message.bad
@@ -159,6 +171,8 @@ class Topic:
         least, most = [], []
         unfiltered = "filtered" in states and not apply_filter
         for message in messages:
+            may_skip = not unfiltered and publisher.may_skip(message)
+
             def is_taken(each):
                 return (
                     each.state in (states or SETTLED)
@@ -169,10 +183,11 @@ class Topic:
             def outcomes(each):
                 if not is_taken(each):
                     return [each]
-                return self._cancelled(publisher, message, each) if cancelled else each.again()
+                sent = self._cancelled(publisher, message, each) if cancelled else each.again()
+                return [*sent, each] if may_skip else sent
 
             matches = [is_taken(each) for each in publisher.deliveries[message]]
-            if all(matches):
+            if all(matches) and not may_skip:
                 least.append(message)
             if any(matches):
                 most.append(message)
@@ -239,6 +254,8 @@ class Topic:
         old = publisher.expires and message.day < self.today
         if old and not outcome.asked:
             yield outcome.becomes("dead")
+        if publisher.may_skip(message) and not outcome.asked and (old or not publisher.paused):
+            yield outcome.becomes("filtered")
         if publisher.paused or blocked:
             yield outcome
         if not publisher.wants(message, outcome):

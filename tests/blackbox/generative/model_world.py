@@ -130,15 +130,17 @@ class HttpTarget:
         self._known = collections.defaultdict(set)
 
     def _answer(self, request):
-        payload = json.loads(request.body)
+        body = json.loads(request.body)
+        payloads = body if isinstance(body, list) else [body]
         # Going down then breaks no kept connection, which would put a message in doubt.
         headers = {"connection": "close"}
-        if self.mode == "picky" and payload["bad"]:
+        if self.mode == "picky" and any(each["bad"] for each in payloads):
             return Reply(422, headers)
-        replay, known = request.headers["postoffice-replay"], self._known[payload["n"]]
-        if not (request.marked and replay in known):
-            known.add(replay)
-            self._accepted.append(payload["n"])
+        for payload in payloads:
+            replay, known = request.headers["postoffice-replay"], self._known[payload["n"]]
+            if not (request.marked and replay in known):
+                known.add(replay)
+                self._accepted.append(payload["n"])
         return Reply(200, headers)
 
     def set(self, mode):

@@ -59,6 +59,8 @@ kinds = one_of(
     {"gives_up": True, "at_most_once": True},
     {"gives_up": True, "ordering": "key"},
     {"ordering": "key"},
+    {"ordering": "key", "collapses": True},
+    {"gives_up": True, "ordering": "key", "batches": True},
     {"ordering": "strict"},
     {"ordering": "strict", "link": True},
     {"ordering": "key", "pulls": True},
@@ -75,6 +77,13 @@ def picked(items, pick):
 
 def filter_of(publisher):
     return publisher.tenants and {"attributes": {TENANT: list(publisher.tenants)}}
+
+
+def sending_of(publisher):
+    return {
+        "collapse_seconds": 1 if publisher.collapses else None,
+        "batch": "array" if publisher.batches else None,
+    }
 
 
 def seconds_of(nights):
@@ -188,6 +197,9 @@ class Life(RuleBasedStateMachine):
             self.topic.publish(message)
             self.published.append(message)
             print("   ", message)
+        for publisher in self.topic.publishers:
+            if publisher.collapses and not publisher.paused:
+                self._pause(publisher, False)  # It ends the gathering, which would take a second.
 
     @step(batch=st.lists(letters, min_size=1, max_size=6))
     def publish(self, batch):
@@ -322,7 +334,8 @@ class Life(RuleBasedStateMachine):
             later = self.site.data("GET", f"/api/replays/{replay['id']}")
             assert later["matched"] == (later["done"] if cancelled else replay["matched"]), later
             # It counts for a limited time, so a stall may make it fewer.
-            assert (replay.get("outside_filter") or 0) <= sum(not publisher.wants(m) for m in most)
+            outside = sum(publisher.collapses or not publisher.wants(each) for each in most)
+            assert (replay.get("outside_filter") or 0) <= outside
 
     @step(pick=picks, states=one_of([], [], ["dead"]), key=one_of(None, "ann", "bob"))
     def discard_many(self, pick, states, key):
@@ -348,6 +361,7 @@ class Life(RuleBasedStateMachine):
         self._set_target(publisher, publisher.target)
         body = {
             **target.options,
+            **sending_of(publisher),
             "topic": self.name,
             "active": not publisher.paused,
             "from_now": from_now,
@@ -428,6 +442,24 @@ class Life(RuleBasedStateMachine):
         for publisher in picked(self.topic.publishers, pick):
             publisher.tenants = wanted
             self.tell("PATCH", f"/api/publishers/{publisher.id}", {"filter": filter_of(publisher)})
+
+    def _change_sending(self, publisher):
+        self.entries[publisher].update(sending_of(publisher))
+        self.tell("PATCH", f"/api/publishers/{publisher.id}", sending_of(publisher))
+
+    @step(pick=picks)
+    def set_or_remove_collapse_seconds(self, pick):
+        ordered = (each for each in self.topic.publishers if each.ordering != "none")
+        for publisher in picked(ordered, pick):
+            publisher.collapses = not publisher.collapses
+            self._change_sending(publisher)
+
+    @step(pick=picks)
+    def set_or_remove_batch(self, pick):
+        pushed = (each for each in self.topic.publishers if not each.link and not each.pulls)
+        for publisher in picked((each for each in pushed if not each.at_most_once), pick):
+            publisher.batches = not publisher.batches
+            self._change_sending(publisher)
 
     def _pause(self, publisher, paused):
         publisher.paused = paused
