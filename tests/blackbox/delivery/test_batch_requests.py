@@ -36,6 +36,7 @@ def test_a_body_has_the_payloads_in_order(shared, name, receiver, batch, content
     publisher = shared.publisher(receiver.url, name, **options)["id"]
     for payload in ('{\r\n"a": "b\\n"}', "[2]", '"three"'):
         shared.post("/api/messages", f'{{"topic": "{name}", "payload": {payload}}}')
+    shared.wait_backlog(publisher, 3)  # A read commits the store, so delivery finds all three.
     shared.post(f"/api/publishers/{publisher}/resume")
     shared.wait_backlog(publisher)
     [request] = receiver.arrived()
