@@ -56,6 +56,9 @@ const char *argument_at(const struct invocation *invocation, unsigned index);
  * which means the default. The caller releases it. Exits with a usage error if a value is
  * invalid. */
 json_t *flag_body(const struct invocation *invocation);
+/* Returns an object with the same names, and no values. It reads no file, which may be a pipe that
+ * flag_body() has emptied. */
+json_t *flag_names(const struct invocation *invocation);
 /* Appends the given PLACE_QUERY flags to the path, as "?a=b&c=d". */
 void flag_query(const struct invocation *invocation, struct encoder *path);
 

@@ -67,7 +67,7 @@ void outcome_members(const json_t *names, const json_t *data, struct encoder *ou
 
 void outcome_changes(const struct invocation *invocation, const json_t *data, struct encoder *out)
 {
-    json_t *asked = flag_body(invocation);
+    json_t *asked = flag_names(invocation);
     outcome_members(asked, data, out);
     json_decref(asked);
 }

@@ -114,6 +114,18 @@ json_t *flag_body(const struct invocation *invocation)
     return body;
 }
 
+json_t *flag_names(const struct invocation *invocation)
+{
+    json_t *names = json_object();
+    for (unsigned i = 0; i < invocation->value_count; i++) {
+        char name[64];
+        member_name(invocation->values[i].flag, name, sizeof name);
+        if (invocation->values[i].flag->place == PLACE_BODY)
+            json_object_set_new(names, name, json_null());
+    }
+    return names;
+}
+
 void flag_query(const struct invocation *invocation, struct encoder *path)
 {
     for (unsigned i = 0; i < invocation->value_count; i++) {
