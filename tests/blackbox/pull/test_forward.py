@@ -240,3 +240,11 @@ def test_order_holds_over_handovers_and_kills_of_leaders_and_of_itself(
     assert arrived == sorted(arrived) and set(arrived) == set(ids)
     unmarked = [each.message_id for each in receiver.arrived() if not each.marked]
     assert len(unmarked) == len(set(unmarked)) >= len(ids) - 2
+
+
+def test_a_url_needs_no_scheme_but_a_host(orders, receiver, new_forward):
+    orders.publisher("pull://anonymous")
+    new_forward([orders], receiver.url.removeprefix("http://"))
+    orders.wait_state(orders.publish(1)["id"], "delivered")
+    for text in "3000", ":3000":
+        assert run_program("forward", text, f"--url={orders.url}").returncode == 2
