@@ -1,4 +1,5 @@
 /* `postoffice message request` shows the request that a target would get. */
+#include "message_origin.h"
 #include "publisher.h"
 #include "src/cli/client/path.h"
 #include "src/cli/term/terminal.h"
@@ -30,6 +31,8 @@ void message_show_request(const struct invocation *invocation, const json_t *dat
 
 static int run(struct invocation *invocation)
 {
+    if (!message_resolve_argument(invocation, MESSAGE_READ))
+        return STATUS_FAILED;
     struct encoder path = {0};
     path_add(&path, "/api/messages/", argument_at(invocation, 0), "/request");
     flag_query(invocation, &path);

@@ -1,4 +1,5 @@
 /* `postoffice publisher discard` counts the matching messages, asks, and discards them. */
+#include "message_origin.h"
 #include "publisher.h"
 #include "replay.h"
 #include "src/cli/client/outcome.h"
@@ -131,6 +132,8 @@ static void show_counted(const struct invocation *invocation, const json_t *data
 
 static int run(struct invocation *invocation)
 {
+    if (!message_resolve_range(invocation))
+        return STATUS_FAILED;
     struct encoder path = publisher_path(invocation, "/replay");
     json_t *body = flag_body(invocation);
     if (flag_given(invocation, "dry-run")) {

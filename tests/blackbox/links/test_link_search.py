@@ -6,6 +6,7 @@ import pytest
 
 from link_line import guard, link, listed, token
 from node import wait_until
+from receiver import fail
 from steps.access import command, new_token
 from steps.cli import good
 
@@ -58,8 +59,66 @@ def test_message_show_tries_the_origin_id_within_the_tokens_topics(chain):
     for name, identity in ids.items():
         shown = json.loads(good(command(centre, "message", "show", identity, "--json")))
         assert shown["data"]["payload"] == name
-    assert command(centre, "message", "erase", ids["shop"], "--force").returncode == 1
     centre.topic("other")
     centre.token = new_token(centre, "outsider", "read", topics=["other"])
     done = command(centre, "message", "show", ids["shop"])
     assert done.returncode == 1 and "not found" in done.stderr and done.stdout == ""
+
+
+READING = [
+    ["message", "show", "ID"],
+    ["explain", "ID"],
+    ["explain", "ID", "--publisher=1"],
+    ["message", "request", "ID", "--publisher=1"],
+]
+CHANGING = [
+    ["message", "retry", "ID"],
+    ["replay", "start", "1", "--from", "ID", "--to", "ID", "--force"],
+    ["publisher", "discard", "1", "--from", "ID", "--to", "ID", "--force"],
+    ["message", "discard", "ID"],
+    ["message", "erase", "ID", "--force"],
+]
+
+
+def run_with(node, arguments, identity):
+    return command(node, *[identity if each == "ID" else each for each in arguments])
+
+
+def sale_at_a_centre(new_node, target, topics):
+    """Returns a centre that has a copy of one sale in each topic, and the site's id of the sale."""
+    shop, centre = new_node(), new_node()
+    shop.topic("sales")
+    identity = publish(shop, "sale")
+    secret = token(guard(centre), "store-41")
+    for topic in topics:
+        centre.topic(topic)
+        publisher = centre.publisher(target, topic, max_attempts=1, dead_statuses=[400])["id"]
+        url = f"{centre.url}/api/topics/{topic}"
+        shop.publisher(url, "sales", type="postoffice", bearer_token=secret, start="earliest")
+        wait_until(lambda p=publisher: centre.publisher_state(p)["dead"] == 1, "the sale is dead")
+    return centre, identity
+
+
+@pytest.mark.sanitize
+def test_every_command_takes_a_sites_id(new_node, new_receiver):
+    centre, identity = sale_at_a_centre(new_node, new_receiver(fail(400)).url, ["sales"])
+    for arguments in READING:
+        assert good(run_with(centre, arguments, identity)) != ""
+    for arguments in CHANGING:
+        wait_until(lambda a=arguments: run_with(centre, a, identity).returncode == 0, arguments)
+        if arguments[0] == "publisher":
+            good(run_with(centre, CHANGING[0], identity))
+    assert listed(centre, "sales") == []
+
+
+def test_no_command_changes_one_of_several_copies(new_node, new_receiver):
+    receiver = new_receiver(fail(400))
+    centre, identity = sale_at_a_centre(new_node, receiver.url, ["sales", "archive"])
+    before = centre.messages()
+    for arguments in CHANGING:
+        done = run_with(centre, arguments, identity)
+        assert (done.returncode, done.stdout) == (1, ""), arguments
+        assert "message 1 of the topic sales" in done.stderr
+        assert "message 2 of the topic archive" in done.stderr
+    assert centre.messages() == before and len(receiver.arrived()) == 2
+    assert "archive" in good(run_with(centre, READING[0], identity))
