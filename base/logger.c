@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,7 +26,9 @@ enum {
     FLUSH_MS = 1000,
 };
 
-static enum logger_level lowest = LOGGER_INFO;
+const char *const logger_level_names[] = {"debug", "info", "warn", "error", NULL};
+
+static _Atomic enum logger_level lowest = LOGGER_INFO;
 static enum logger_format shape = LOGGER_TEXT;
 static char file_name[PATH_MAX]; /* Of standard error; empty: no file. */
 static bool threaded;            /* Lines are written by log_thread.h. */
@@ -104,22 +107,17 @@ static bool is_allowed(enum logger_level level, const char *sentence, uint64_t *
 
 bool logger_on(enum logger_level level)
 {
-    return level >= lowest;
+    return level >= logger_lowest();
 }
 
-static const char *level_name(enum logger_level level)
+enum logger_level logger_lowest(void)
 {
-    switch (level) {
-    case LOGGER_DEBUG:
-        return "debug";
-    case LOGGER_INFO:
-        return "info";
-    case LOGGER_WARN:
-        return "warn";
-    case LOGGER_ERROR:
-        return "error";
-    }
-    return "?";
+    return atomic_load_explicit(&lowest, memory_order_relaxed);
+}
+
+void logger_set_lowest(enum logger_level level)
+{
+    atomic_store_explicit(&lowest, level, memory_order_relaxed);
 }
 
 /* What does not fit is cut; two bytes stay free for the line's end. */
@@ -206,12 +204,12 @@ static void line_begin(struct line *line, enum logger_level level, const char *c
     int millisecond = (int)(now.tv_nsec / 1000000);
     if (shape == LOGGER_JSON) {
         line_add(line, "{\"time\":\"%s.%03dZ\",\"level\":\"%s\",", second, millisecond,
-                 level_name(level));
+                 logger_level_names[level]);
         line_add(line, "\"component\":\"%s\",\"message\":", component);
         line_add_value(line, slice_text(sentence), true);
     } else {
-        line_add(line, "%s.%03dZ %-5s %s: %s", second, millisecond, level_name(level), component,
-                 sentence);
+        line_add(line, "%s.%03dZ %-5s %s: %s", second, millisecond, logger_level_names[level],
+                 component, sentence);
     }
 }
 

@@ -19,6 +19,7 @@
 
 enum logger_level { LOGGER_DEBUG, LOGGER_INFO, LOGGER_WARN, LOGGER_ERROR };
 enum { LOGGER_LEVELS = LOGGER_ERROR + 1 };
+extern const char *const logger_level_names[LOGGER_LEVELS + 1]; /* The list ends with NULL. */
 /* So many lines of one sentence are written within a window. */
 enum { LOGGER_LINES_ALIKE = 200, LOGGER_WINDOW_MS = 10 * 1000 };
 enum logger_format { LOGGER_TEXT, LOGGER_JSON };
@@ -71,6 +72,10 @@ struct logger_figures {
     uint64_t silenced; /* Too many were like them, or nobody read the log. */
 };
 struct logger_figures logger_figures(void); /* Any thread. */
+
+/* Return and change the lowest level that is written. Any thread. */
+enum logger_level logger_lowest(void);
+void logger_set_lowest(enum logger_level level);
 
 bool logger_on(enum logger_level level);
 void logger_write(enum logger_level level, const char *component, const char *sentence,

@@ -111,6 +111,8 @@ void message_write(struct json_writer *json, const struct backend_result *result
     json_member_text(json, "public_id", slice_of(public_id, PUBLIC_ID_LENGTH));
     json_member_text(json, "topic", view->topic);
     json_member_text_or_null(json, "key", message->key);
+    json_member_text_or_null(json, "event_type", view->event_type);
+    json_member_text_or_null(json, "event_type_from", view->event_type_from);
     json_write_name(json, "attributes");
     write_attributes(json, message->attributes);
     if (depth == MESSAGE_WHOLE) {

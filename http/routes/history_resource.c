@@ -60,7 +60,7 @@ void history_list(struct request *request)
         identity_check_topic(request, query.topic, &problem);
     if (query_string_get(parameters, "type", &type) && !history_type_find(type, &query.type))
         problem_parameter(&problem, "type",
-                          "is invalid: topic, publisher, circuit or leader is expected");
+                          "is invalid: topic, publisher, circuit, leader or secrets is expected");
     query_string_time(parameters, "from", TIMESTAMP_START, &query.from_ms, &problem);
     query_string_time(parameters, "to", TIMESTAMP_END, &query.to_ms, &problem);
     query_string_page(parameters, 'h', UINT64_MAX, &query.before, &query.limit, &problem);

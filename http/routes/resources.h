@@ -46,6 +46,9 @@ void definitions_list_former(struct request *request);
 bool definitions_have(struct request *request, uint32_t publisher_id);
 /* These are for a change and a deletion of what it defines. */
 void definitions_warn_of_change(struct problem *problem);
+
+void log_level_get(struct request *request);
+void log_level_change(struct request *request);
 void definitions_on_deleted(struct request *request, const struct backend_result *result);
 
 /* publish_resource.c */

@@ -117,8 +117,9 @@ const char *target_read(struct slice text, struct arena *arena, struct target *r
     struct encoder out = {0};
     if (endpoint_take_scheme(&rest) == 0 && !lacks_scheme_only(rest))
         return no_scheme;
-    encoder_bytes(&out, all.length == rest.length ? slice_text("http://")
-                                                  : slice_of(all.data, all.length - rest.length));
+    target.lacked_scheme = all.length == rest.length;
+    encoder_bytes(&out, target.lacked_scheme ? slice_text("http://")
+                                             : slice_of(all.data, all.length - rest.length));
     struct slice authority = slice_of(rest.data, endpoint_authority_length(rest));
     rest = slice_of(rest.data + authority.length, rest.length - authority.length);
     /* Some parsers take a backslash for the start of the path. */

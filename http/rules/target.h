@@ -20,6 +20,7 @@
 struct target {
     struct slice url;
     struct slice credentials; /* USER:PASSWORD, or empty. */
+    bool lacked_scheme;       /* The text had no scheme, so `url` begins with http://. */
 };
 
 /* Returns NULL, or the reason that follows "is invalid: ". The reason never quotes the text, which

@@ -40,7 +40,8 @@ static bool may_change(const struct request *request)
     enum route_right right = request->route->right;
     return (right == RIGHT_ADMIN || right == RIGHT_OPERATE || right == RIGHT_SUBSCRIBE ||
             (right == RIGHT_CANCEL && request->caller.role != ROLE_PUBLISH)) &&
-           !request_only_reads(request) && !(request->route->traits & ROUTE_TRIAL);
+           !request_only_reads(request) &&
+           !(request->route->traits & (ROUTE_TRIAL | ROUTE_OWN_LINE));
 }
 
 /* The handler may have run on the leader, so this node reads the request itself. */
@@ -138,4 +139,13 @@ void access_log_backup(const struct request *request)
     begin(&fields, request, request->caller.name);
     if (logger_on(LOGGER_INFO))
         logger_write_uncut(LOGGER_INFO, "backup", "begun", fields.all);
+}
+
+void access_log_level(const struct request *request, enum logger_level level)
+{
+    struct fields fields;
+    begin(&fields, request, request->caller.name);
+    add(&fields, FIELD_TEXT("from", logger_level_names[logger_lowest()]));
+    add(&fields, FIELD_TEXT("to", logger_level_names[level]));
+    logger_write_uncut(LOGGER_INFO, "access", "log level changed", fields.all);
 }

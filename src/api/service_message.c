@@ -205,8 +205,8 @@ static const char *conflict_text(enum command_type type, int code)
                "discarded for all publishers at once: name none.";
     return type == COMMAND_RETRY
                ? "The message has no failed delivery to retry: it is waiting for its first "
-                 "attempt, is scheduled, was filtered out, or was delivered. Use a replay to send "
-                 "a delivered message again."
+                 "attempt, is scheduled, was filtered out, or was delivered. To send a delivered "
+                 "message again, run `postoffice replay start PUBLISHER --from ID --to ID'."
                : "Nothing of this message can be discarded: it is delivered or filtered, or its "
                  "topic has no publisher.";
 }

@@ -12,7 +12,7 @@ const char *history_type_text(enum history_type type)
 
 bool history_type_find(struct slice text, enum history_type *ret_type)
 {
-    for (int type = HISTORY_TOPIC; type <= HISTORY_LEADER; type++) {
+    for (int type = HISTORY_TOPIC; type <= HISTORY_SECRETS; type++) {
         if (!slice_is(text, history_type_text((enum history_type)type)))
             continue;
         *ret_type = (enum history_type)type;
@@ -32,7 +32,7 @@ const char *history_action_text(enum history_action action)
 static void history_row_serialize(struct serializer *s, struct history_row *row)
 {
     serialize_u64(s, &row->time_ms);
-    serialize_enum(s, &row->type, HISTORY_LEADER);
+    serialize_enum(s, &row->type, HISTORY_SECRETS);
     serialize_enum(s, &row->action, HISTORY_ELECTED);
     serialize_check(s, row->type != 0 && row->action != 0);
     serialize_u32(s, &row->publisher_id);

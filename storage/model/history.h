@@ -1,5 +1,5 @@
-/* history.h - rows of the history: what has happened to topics, publishers, circuits and the
- * leadership.
+/* history.h - rows of the history: what has happened to topics, publishers, circuits, the
+ * leadership and the key for secrets.
  *
  * The history shows recent changes to everybody who may read. The audit log (audit.h) adds who
  * changed what, with snapshots.
@@ -15,7 +15,8 @@
     X(HISTORY_TOPIC, 1, "topic")                                                                   \
     X(HISTORY_PUBLISHER, 2, "publisher")                                                           \
     X(HISTORY_CIRCUIT, 3, "circuit")                                                               \
-    X(HISTORY_LEADER, 4, "leader")
+    X(HISTORY_LEADER, 4, "leader")                                                                 \
+    X(HISTORY_SECRETS, 5, "secrets")
 enum history_type { HISTORY_TYPES(ENUM_VALUE) };
 const char *history_type_text(enum history_type type);
 /* Returns false if there is none of this name. */
@@ -41,7 +42,7 @@ struct history_row {
     uint32_t node_id;      /* ELECTED. */
     struct slice topic;    /* By name; empty: it is about none. */
     struct slice who;      /* Empty: the system itself. */
-    /* PAUSED: the reason. CHANGED: the names of the fields. OPENED: the last failure, with class
+    /* PAUSED: the reason. CHANGED: the names of the fields, or the new key's id. OPENED: the last failure, with class
      * and status. */
     enum attempt_class class;
     uint16_t status;

@@ -253,3 +253,13 @@ int attribute_next(struct slice *attributes, struct slice *ret_name, struct slic
     *ret_value = value;
     return 0;
 }
+
+struct slice attribute_find(struct slice attributes, struct slice name)
+{
+    struct slice found, value;
+    while (attribute_next(&attributes, &found, &value) == 0) {
+        if (slice_equal(found, name))
+            return value;
+    }
+    return slice_of(NULL, 0);
+}

@@ -3,6 +3,7 @@
  * The state is derived, because a delivery that succeeds has no row of its own. The first rule that
  * applies decides: the position is open; it has a row in `exc`; it is in `out`; it is at or after
  * `next`, and so pending or cancelled; it is parked or filtered out. */
+#include "storage/model/event_type.h"
 #include "storage/model/former_targets.h"
 #include "storage/query/query.h"
 #include "storage/query/view.h"
@@ -160,8 +161,11 @@ int view_deliveries_of(struct view *view, const struct topic *topic, const uint3
                        struct message_view *ret, struct error *error)
 {
     int rc = 0;
+    struct event_label label = event_type_of(&ret->message, topic->options.inbox.kind, arena);
     ret->topic = topic->options.name;
     ret->position = position;
+    ret->event_type = label.type;
+    ret->event_type_from = label.place;
     ret->deliveries = arena_take(arena, count * sizeof *ret->deliveries);
     ret->delivery_count = 0;
     ret->partial = count < topic->publishers;

@@ -9,6 +9,8 @@
 struct model {
     struct naive *naive;
     struct arena arena;
+    uint64_t seal_key;    /* The id of the cluster's key for secrets. */
+    bool has_key_history; /* The history shows the changes of that key. */
 };
 
 #endif

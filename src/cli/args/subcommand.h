@@ -116,6 +116,7 @@ const struct subcommand *subcommand_child(const struct subcommand *group, const 
 
 extern const struct subcommand command_status;
 extern const struct subcommand command_health;
+extern const struct subcommand command_log_level;
 extern const struct subcommand command_topic;
 extern const struct subcommand command_publisher;
 extern const struct subcommand command_message;

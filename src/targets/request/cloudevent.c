@@ -31,13 +31,8 @@ static bool is_extension(struct slice name)
 static struct slice attribute_named(struct slice attributes, const char *wanted,
                                     const char *otherwise)
 {
-    struct slice name;
-    struct slice value;
-    while (attribute_next(&attributes, &name, &value) == 0) {
-        if (slice_is(name, wanted) && value.length > 0)
-            return value;
-    }
-    return slice_text(otherwise);
+    struct slice value = attribute_find(attributes, slice_text(wanted));
+    return value.length > 0 ? value : slice_text(otherwise);
 }
 
 /* Returns whether a string may contain this character (CloudEvents 1.0, type system): no control

@@ -70,9 +70,9 @@ def test_search_tells_which_publishers_lack_a_message(dead, new_receiver):
     other = node.publisher(new_receiver(fail(400)).url, active=False)["id"]
     node.wait_backlog(node.publisher(new_receiver(ok).url)["id"])
     title, *rows = good(run_at(node)("search", "--state=dead")).splitlines()
-    assert title.endswith("  UNDELIVERED")
+    assert title.split()[-2:] == ["UNDELIVERED", "TYPE"]
     assert len(rows) == 3
-    assert all(row.endswith(f"  {publisher}:dead {other}:pending") for row in rows)
+    assert all(row.endswith(f"  {publisher}:dead {other}:pending  -") for row in rows)
 
 
 def test_search_follows_pages(node):

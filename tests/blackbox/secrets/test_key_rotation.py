@@ -17,6 +17,7 @@ from steps.encryption import (
 )  # fmt: skip
 from steps.metrics import scrape
 from steps.monitoring import counts, wait_headline
+from steps.upgrade import wait_level
 from volume import MIB
 
 pytestmark = pytest.mark.no_key
@@ -37,6 +38,18 @@ def looks(node, records):
 def reload(node, folder, *keys):
     give_keys(node, folder, *keys).process.send_signal(signal.SIGHUP)
     node.wait_log("keys=" + ",".join(id_of(key) or "none" for key in keys))
+
+
+def test_the_history_has_each_rotation(new_node, tmp_path):
+    first, second = new_key(), new_key()
+    node = give_keys(new_node(start=False), tmp_path, first).start()
+    wait_key(node, first)
+    wait_level(node)
+    for keys in (second, first), ("none", second):
+        wait_key(give_keys(node, tmp_path, *keys), keys[0])
+    rows = node.get("/api/history?type=secrets").json()["data"]
+    assert [row["detail"] for row in rows][:2] == ["none", id_of(second)]
+    assert id_of(second) in good(run_at(node, "history", "--type=secrets"))
 
 
 def test_switching_on_rotating_and_switching_off_change_nothing_else(

@@ -65,7 +65,7 @@ void naive_happened(struct naive *naive, enum history_type type, enum history_ac
         event.topic_id = id;
     } else if (type == HISTORY_LEADER) {
         event.node_id = id;
-    } else {
+    } else if (type != HISTORY_SECRETS) {
         event.publisher_id = id;
         event.topic_id = naive->publishers[id].topic_id;
     }

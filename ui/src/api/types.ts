@@ -1019,6 +1019,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/log-level": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the log level */
+        get: operations["getLogLevel"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        /**
+         * Change the log level
+         * @description It applies only to the node that gets the request, and ends when that node restarts.
+         */
+        patch: operations["changeLogLevel"];
+        trace?: never;
+    };
     "/api/cluster/transfer": {
         parameters: {
             query?: never;
@@ -1940,8 +1961,27 @@ export interface components {
             /** @description The start of the response body, or the error. */
             text: string | null;
         };
+        LogLevel: {
+            /**
+             * Format: int64
+             * @description The node's id.
+             */
+            node: number;
+            /**
+             * @description The lowest level that the node logs.
+             * @enum {string}
+             */
+            level: "debug" | "info" | "warn" | "error";
+        };
+        LogLevelChange: {
+            /**
+             * @description The lowest level that the node logs.
+             * @enum {string}
+             */
+            level: "debug" | "info" | "warn" | "error";
+        };
         /** @enum {string} */
-        HistoryType: "topic" | "publisher" | "circuit" | "leader";
+        HistoryType: "topic" | "publisher" | "circuit" | "leader" | "secrets";
         HistoryEntry: {
             /**
              * Format: int64
@@ -2424,6 +2464,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description The attribute `type` or `ce-type`, or else the type that the inbox's sender has given it. It only labels the message. */
+            event_type: string | null;
+            /** @description The attribute or JSON pointer that has `event_type`, for searches and filters. */
+            event_type_from: string | null;
             /** @description The strings by which filters and searches select it. */
             attributes: {
                 [key: string]: string;
@@ -2478,6 +2522,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description The attribute `type` or `ce-type`, or else the type that the inbox's sender has given it. It only labels the message. */
+            event_type: string | null;
+            /** @description The attribute or JSON pointer that has `event_type`, for searches and filters. */
+            event_type_from: string | null;
             /** @description The strings by which filters and searches select it. */
             attributes: {
                 [key: string]: string;
@@ -6310,6 +6358,73 @@ export interface operations {
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];
+        };
+    };
+    getLogLevel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The node's log level. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LogLevel"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    changeLogLevel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "level": "info"
+                 *     }
+                 */
+                "application/json": components["schemas"]["LogLevelChange"];
+            };
+        };
+        responses: {
+            /** @description The node's log level. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": {
+                        data: components["schemas"]["LogLevel"];
+                    };
+                };
+            };
+            400: components["responses"]["Invalid"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            413: components["responses"]["TooLarge"];
+            415: components["responses"]["UnsupportedType"];
+            429: components["responses"]["Busy"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
         };
     };
     transferLeadership: {

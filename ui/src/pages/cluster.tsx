@@ -145,7 +145,7 @@ function Secrets(props: { cluster: Cluster }) {
                 <h2 id="secrets">Stored secrets</h2>
             </div>
             <dl class="facts">
-                <dt>Key</dt>
+                <dt>Id of the key</dt>
                 <dd>{secrets.key === null ? 'none: secrets are stored in plain text' : <code>{secrets.key}</code>}</dd>
                 <dt>Still to convert</dt>
                 <dd>{counted(secrets.waiting_records, 'record')}</dd>

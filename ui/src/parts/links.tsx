@@ -1,5 +1,6 @@
 /* The sites that send to a topic. A topic without any shows nothing. */
 import { useState } from 'preact/hooks'
+import { queryText } from '../api/request.ts'
 import type { Link, Page } from '../api/schema.ts'
 import { useResource } from '../state/resource.ts'
 import { count } from '../words/number.ts'
@@ -58,12 +59,16 @@ export function Links(props: { topic: string }) {
                 row={(link) => (
                     <>
                         <td class="wide">
-                            <b>
-                                <bdi>{link.site}</bdi>
-                            </b>
+                            <a href={`messages${queryText({ topic: props.topic, site: link.site })}`}>
+                                <b>
+                                    <bdi>{link.site}</bdi>
+                                </b>
+                            </a>
                         </td>
                         <td data-name="State">
-                            <State of={link.state} />
+                            <span class="state">
+                                <State of={link.state} />
+                            </span>
                             {link.loss_at === null ? null : (
                                 <>
                                     ; could not resend all the messages that this centre lost <Time at={link.loss_at} />

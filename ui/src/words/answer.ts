@@ -49,9 +49,9 @@ export function phrase(status: number): string {
     return phrases[status] ?? ''
 }
 
-/** Names an outcome in two parts: ["503", "Service Unavailable"]. */
+/** Names an outcome in two parts: ["503", "Service Unavailable"]. One without a status has only the first. */
 export function outcome(status: number | null, kind: string | null): [string, string] {
     if (status !== null) return [String(status), phrase(status)]
     if (kind === null) return ['OK', '']
-    return [kind, causes[kind] ?? '']
+    return [causes[kind] ?? kind, '']
 }

@@ -44,5 +44,8 @@ test('a link is made in the form, and the centre names its site', async (t) => {
         assert.equal(await field.inputValue(), text)
     }
     await page.goto(`${centre}/messages/msg_aaaaaaaaaaaacaaaaaaaaaaaae`)
-    await says(page, 'There is no message')
+    await says(page, /There is no message[^]*it may still be waiting there/)
+
+    await topic.getByRole('link', { name: 'anonymous' }).first().click()
+    await says(topic, '1 message is shown')
 })

@@ -1,0 +1,103 @@
+"""A message shows the type of its event, wherever its sender puts it."""
+
+import json
+from urllib.parse import urlencode
+
+import pytest
+
+from steps.cli import good, run_at
+from steps.inbox import inbox, post, send
+from vendors import NAMED, open_inbox
+
+# Parts of each sender's own example: the type, the body's fields and the headers.
+EXAMPLES = {
+    "github": ("pull_request", {"action": "opened"}, {"x-github-event": "pull_request"}),
+    "stripe": ("invoice.paid", {"data": {"object": {"type": "card"}}, "type": "invoice.paid"}, {}),
+    "shopify": ("orders/paid", {}, {}),
+    "slack": ("app_mention", {"type": "event_callback", "event": {"type": "app_mention"}}, {}),
+    "standard": ("contact.created", {"type": "contact.created"}, {}),
+    "bitbucket": ("repo:push", {}, {}),
+    "calendly": ("invitee.created", {"event": "invitee.created"}, {}),
+    "docusign": ("envelope-completed", {"event": "envelope-completed"}, {}),
+    "grafana": ("firing", {"alerts": [{"status": "resolved"}], "status": "firing"}, {}),
+    "intercom": (
+        "conversation.user.created",
+        {"type": "notification_event", "topic": "conversation.user.created"},
+        {},
+    ),
+    "jira": ("jira:issue_updated", {"webhookEvent": "jira:issue_updated"}, {}),
+    "lemonsqueezy": ("order_created", {}, {}),
+    "meta": ("messages", {"entry": [{"changes": [{"value": {}, "field": "messages"}]}]}, {}),
+    "notion": ("page.created", {"entity": {"type": "page"}, "type": "page.created"}, {}),
+    "paddle": ("transaction.completed", {"event_type": "transaction.completed"}, {}),
+    "pagerduty": ("incident.resolved", {"event": {"event_type": "incident.resolved"}}, {}),
+    "razorpay": ("payment.captured", {"event": "payment.captured"}, {}),
+    "sentry": ("issue", {"action": "created"}, {}),
+    "square": ("customer.created", {"type": "customer.created"}, {}),
+    "twitch": ("channel.follow", {}, {"twitch-eventsub-subscription-type": "channel.follow"}),
+    "typeform": ("form_response", {"event_type": "form_response"}, {}),
+    "vercel": ("deployment.created", {"type": "deployment.created"}, {}),
+    "woocommerce": ("order.created", {}, {"x-wc-webhook-topic": "order.created"}),
+    "zendesk": ("zen:event-type:user.created", {"type": "zen:event-type:user.created"}, {}),
+    "zoom": ("meeting.started", {"event": "meeting.started"}, {}),
+}
+
+
+def webhook(sender):
+    """Returns the type, the body and the headers."""
+    vendor = NAMED[sender]
+    if sender == "hubspot":
+        body = b'[{"eventId":1,"subscriptionType":"contact.creation"}]'
+        headers = vendor.event()[1]
+        headers[vendor.header] = vendor.signature(body, headers[vendor.clock], "")
+        return "contact.creation", body, headers
+    wanted, fields, more = EXAMPLES[sender]
+    body, headers = vendor.event(**fields)
+    return wanted, body, {**headers, **more}
+
+
+def like(message):
+    """Returns the search that the web admin links a type to."""
+    place = message["event_type_from"]
+    name = f"field.{place}" if place[0] == "/" else f"attr.{place}"
+    return urlencode({"topic": message["topic"], name: message["event_type"]})
+
+
+@pytest.mark.sanitize
+def test_every_named_sender_has_a_type_that_a_search_finds(node):
+    for sender in NAMED:
+        open_inbox(node, sender, sender)
+        wanted, body, headers = webhook(sender)
+        assert send(node, sender, body, headers).status // 100 == 2, sender
+        [listed] = node.messages(f"topic={sender}")
+        assert listed["event_type"] == node.message(listed["id"])["event_type"] == wanted, sender
+        assert [each["id"] for each in node.messages(like(listed))] == [listed["id"]], sender
+
+
+def test_a_type_attribute_is_the_type_in_any_topic(node):
+    node.topic()
+    for attributes, wanted in [
+        ({"type": "order.paid", "ce-type": "other"}, "order.paid"),
+        ({"ce-type": "order.made"}, "order.made"),
+        ({"kind": "order.made"}, None),
+    ]:
+        message = node.publish({"type": "in the payload"}, attributes=attributes)
+        assert node.message(message["id"])["event_type"] == wanted
+
+
+@pytest.mark.sanitize
+def test_only_a_short_string_is_a_type(node):
+    inbox(node, "pay", "stripe")
+    others = [7, None, True, "", ["a"], {"a": "b"}, "x" * 100_000]
+    bodies = [json.dumps({"id": i, "type": each}).encode() for i, each in enumerate(others)]
+    for body in *bodies, b'["type"]', b'{"type":"cut', b"type=a", b"\xff\xfe":
+        assert post(node, "pay", body, kind="stripe").status == 200
+    assert [each["event_type"] for each in node.messages()] == [None] * (len(bodies) + 4)
+
+
+def test_search_and_tail_end_with_the_type_as_text(node):
+    inbox(node, "pay", "stripe")
+    post(node, "pay", b'{"id":"1","type":"paid\\u001b[2J\\n"}', kind="stripe")
+    for arguments in ["search"], ["tail", "--count=1"]:
+        title, row = good(run_at(node, *arguments)).splitlines()
+        assert title.endswith("  TYPE") and row.split()[-1].startswith("paid") and "\x1b" not in row
