@@ -38,7 +38,7 @@ int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const 
         return error_wrap(error, ERR_INVALID, "read the certificate in %s", certificate_file);
     if (SSL_CTX_use_certificate_chain_file(tls, source) != 1)
         return certificate_error(error, "read the certificate in", certificate_file);
-    source = pipe_copy_renew(key_file, error);
+    source = pipe_copy_renew_single(key_file, error);
     if (source == NULL)
         return error_wrap(error, ERR_INVALID, "read the key in %s", key_file);
     if (SSL_CTX_use_PrivateKey_file(tls, source, SSL_FILETYPE_PEM) != 1)

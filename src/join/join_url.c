@@ -55,9 +55,12 @@ static CURLcode add_authorities(CURL *easy, void *tls, void *context)
 {
     const struct join_url *join = context;
     (void)easy;
-    for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities; i++)
-        if (join->authorities[i] != NULL)
-            (void)SSL_CTX_load_verify_file(tls, pipe_copy_path(join->authorities[i]));
+    for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities; i++) {
+        const char *path = join->authorities[i];
+        const char *source = path == NULL ? NULL : pipe_copy_path(path, NULL);
+        if (source != NULL)
+            (void)SSL_CTX_load_verify_file(tls, source);
+    }
     ERR_clear_error(); /* The TLS handshake reports a missing authority. */
     return CURLE_OK;
 }

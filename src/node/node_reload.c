@@ -135,7 +135,7 @@ static int take_cluster_certificate(struct node *node, struct reload *reload)
 /* Only checks the file, because the store reads nothing before its first connection. */
 static int read_authorities(const struct settings *settings, struct reload *reload)
 {
-    return node_read_authorities(settings, &reload->error);
+    return node_read_authorities(settings->target_ca, &reload->error);
 }
 
 static int take_authorities(struct node *node, struct reload *reload)

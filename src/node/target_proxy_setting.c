@@ -24,7 +24,7 @@ void target_proxy_hide(char *url)
 
 int target_proxy_read(const char *path, char ret_url[TARGET_PROXY_FILE_SIZE], struct error *error)
 {
-    const char *source = pipe_copy_renew(path, error);
+    const char *source = pipe_copy_renew_single(path, error);
     if (source == NULL)
         return error_wrap(error, ERR_INVALID, "--target-proxy-file: %s", path);
     int file = open(source, O_RDONLY | O_CLOEXEC);

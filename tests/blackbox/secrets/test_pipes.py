@@ -4,12 +4,14 @@ import contextlib
 import os
 import signal
 import threading
+import time
 
 import pytest
 
 from certificates import client_context
 from google import PubSub, key_file
 from node import wait_until
+from raw_receiver import RawReceiver, answers
 from setting_files import LABELS, sound_files
 from steps.access import bearer, make_token
 from steps.encryption import new_key
@@ -17,6 +19,7 @@ from steps.monitoring import counts
 from steps.targets import level_reached
 
 pytestmark = pytest.mark.no_key
+NO_CONTENT = b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"
 KEPT = "keeping what was read"
 
 
@@ -30,14 +33,16 @@ def write():
     """Writes to a pipe once, as soon as somebody reads it."""
     writers = []
 
-    def run(pipe, content):
+    def run(pipe, content, seconds):
         with contextlib.suppress(BrokenPipeError), open(pipe, "wb", 0) as end:
+            time.sleep(seconds)
             end.write(content)
 
-    def write_once(pipe, content):
+    def write_once(pipe, content, seconds=0):
         if not pipe.exists():
             os.mkfifo(pipe)
-        writers.append((pipe, threading.Thread(target=run, args=(pipe, content), daemon=True)))
+        writer = threading.Thread(target=run, args=(pipe, content, seconds), daemon=True)
+        writers.append((pipe, writer))
         writers[-1][1].start()
         return writers[-1][1]
 
@@ -89,6 +94,57 @@ def test_a_writer_that_comes_back_is_heard(new_node, write, tmp_path):
         wait_until(lambda: accepted() == wanted, "the new content is in use")
 
 
+def test_a_slow_writer_is_heard(new_node, write, tmp_path):
+    """In `decrypt >pipe`, the shell opens the pipe first, and the command may ask for a PIN."""
+    _, new = (make_token(tmp_path / name, name, "admin") for name in ("old", "new"))
+    write(pipe := tmp_path / "pipe", (tmp_path / "old").read_bytes())
+    node = new_node(f"--api-tokens-file={pipe}")
+    write(pipe, (tmp_path / "new").read_bytes(), seconds=6)
+    node.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: node.log().count("tokens read") == 2, "it has reloaded")
+    assert node.get("/api/topics", headers=bearer(new)).status == 200
+
+
+@pytest.mark.parametrize("setting", ["tls-key", "target-proxy-file", "pubsub-credentials"])
+def test_a_single_secret_needs_no_end_of_its_pipe(new_node, sound, authority, tmp_path, setting):
+    """A parent process may write it, and leave the pipe open."""
+    os.mkfifo(pipe := tmp_path / "pipe")
+    with open(pipe, "r+b", 0) as end:
+        end.write((sound / setting).read_bytes())
+        files = {"tls-cert": sound / "tls-cert", "tls-key": sound / "tls-key", setting: pipe}
+        flags = [f"--{name}={file}" for name, file in files.items()]
+        new_node(*flags, tls=client_context(authority))
+
+
+def test_authorities_may_be_written_after_the_start(new_node, write, authority, tmp_path, request):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    node = new_node(f"--target-ca={pipe}")
+    write(pipe, authority.file.read_bytes())
+    receiver = RawReceiver(answers(NO_CONTENT), tls=authority.server("localhost"))
+    request.addfinalizer(receiver.close)
+    node.topic()
+    node.publisher(receiver.url)
+    node.wait_state(node.publish(1)["id"], "delivered")
+
+
+def test_settings_that_share_a_pipe_all_get_its_new_content(new_node, write, authority, tmp_path):
+    def give(end):
+        certificate, key = authority.issue("127.0.0.1", end=end)
+        (tmp_path / "key").write_bytes(key.read_bytes())
+        write(tmp_path / "pipe", certificate.read_bytes(), seconds=1)
+
+    give("20481231000000Z")
+    flags = [f"--{use}tls-cert={tmp_path}/pipe" for use in ("", "cluster-")]
+    flags += [f"--{use}tls-key={tmp_path}/key" for use in ("", "cluster-")]
+    flags += [f"--cluster-tls-ca={authority.file}"]
+    node = new_node(*flags, tls=client_context(authority))
+    give("20491231000000Z")
+    node.process.send_signal(signal.SIGHUP)
+    node.wait_log("certificate reloaded")
+    node.wait_log("certificate for other nodes read")
+    assert "cannot reload" not in node.log()
+
+
 def test_a_drained_pipe_of_the_shell_is_not_taken_for_an_empty_file(new_node, tmp_path):
     token = make_token(tmp_path / "tokens", "me", "admin")
     shell = ["bash", "-c", f'exec "$@" --api-tokens-file <(cat {tmp_path}/tokens)', "bash"]
@@ -98,7 +154,7 @@ def test_a_drained_pipe_of_the_shell_is_not_taken_for_an_empty_file(new_node, tm
     assert node.get("/api/topics", headers=bearer(token)).status == 200
 
 
-@pytest.mark.parametrize("setting", sorted(LABELS))
+@pytest.mark.parametrize("setting", sorted(set(LABELS) - {"target-ca"}))
 def test_a_start_that_waits_for_a_writer_can_be_stopped(new_node, sound, tmp_path, setting):
     os.mkfifo(pipe := tmp_path / "pipe")
     flags = [f"--{name}={pipe if name == setting else sound / name}" for name in LABELS]
@@ -139,6 +195,19 @@ def test_a_restart_in_place_goes_on_or_exits_and_says_why(
         node.start(wait=False)
     write(pipe, contents[setting])
     wait_until(node.ready, "it has joined")
+
+
+@pytest.mark.parametrize("setting", ["definitions", "target-ca"])
+def test_a_pipe_that_stays_silent_after_a_restart_in_place_is_named(
+    new_node, write, tmp_path, setting
+):
+    first = new_node()
+    os.mkfifo(pipe := tmp_path / "pipe")
+    if setting == "definitions":
+        write(pipe, b"{}")
+    node = new_node("--node-id=2", f"--join={first.url}", f"--{setting}={pipe}", start=False)
+    node.start(wait=False).wait_log("nobody has written to the pipe again")
+    assert node.wait_exit() == 1 and str(pipe) in node.log().splitlines()[-1]
 
 
 def test_google_credentials_that_were_written_once_give_tokens(new_node, write, tmp_path):
