@@ -137,6 +137,11 @@ uint64_t handshake_successor(uint64_t log_id, uint64_t random)
     return upper | (uint32_t)XXH3_64bits_withSeed(bytes, sizeof bytes, upper);
 }
 
+uint64_t handshake_restored_log(const uint8_t store_cluster_id[16])
+{
+    return handshake_successor(HANDSHAKE_UNKNOWN_LOG, get_u64(store_cluster_id));
+}
+
 bool handshake_succeeds(const uint8_t id[HANDSHAKE_CLUSTER_ID],
                         const uint8_t of[HANDSHAKE_CLUSTER_ID])
 {
