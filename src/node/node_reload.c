@@ -1,6 +1,7 @@
 /* Reloads the files that the settings name, when they change and on SIGHUP. A file that cannot be
  * read changes nothing: a mistake in it neither opens the API nor locks its users out. It is a fault
- * until it is corrected (http/rules/reload_faults.h). */
+ * until it is corrected (http/rules/reload_faults.h), and is tried again meanwhile, because the cause
+ * may lie elsewhere: a lack of descriptors, or a network file system. */
 #include "node_internal.h"
 
 #include "base/clock.h"
@@ -15,7 +16,7 @@
 #include <limits.h>
 #include <string.h>
 
-enum { PATHS_MAX = 3 };
+enum { PATHS_MAX = 3, RETRY_MS = 5000 };
 
 /* The state of one enum reloaded_file. At most one reading runs, so the last one decides. */
 struct reload {
@@ -26,9 +27,13 @@ struct reload {
     struct file_watch watch;
     bool is_running;
     bool is_outdated; /* Another reload was asked for while this one ran. */
+    bool is_retry;    /* Nobody has asked for the running reading, so it logs no failure. */
+    bool is_unusable; /* The node runs without this file, and has never been able to use it. */
+    uint64_t written; /* The sum of the files' written_ns at the last reading. */
 
     /* The results of the running reading. */
     const char *detached_path; /* A path for which file_is_detached() holds; NULL: none. */
+    bool has_pipe;
     bool is_read;
     struct error error;
     union {
@@ -44,6 +49,7 @@ struct reload {
 struct node_files {
     struct reload reloads[RELOADED_FILES];
     char second_secret_path[PATH_MAX];
+    uv_timer_t retry;
     bool is_closed;
 };
 
@@ -222,18 +228,26 @@ static const struct {
 
 /* ---- A reload ---- */
 
-/* Returns whether a file is left that may have changed. */
-static bool find_detached(struct reload *reload)
+/* Returns whether a file may have new content. A detached one has that only after a write. */
+static bool look_at_files(struct reload *reload)
 {
     bool has_other = false;
+    uint64_t written_before = reload->written;
     reload->detached_path = NULL;
+    reload->has_pipe = false;
+    reload->written = 0;
     for (const char **path = reload->paths; path < reload->paths + PATHS_MAX; path++) {
-        if (*path != NULL && file_is_detached(*path))
+        if (*path == NULL)
+            continue;
+        struct file_stamp stamp = file_stamp(*path);
+        reload->has_pipe |= stamp.is_pipe;
+        reload->written += stamp.written_ns;
+        if (file_is_detached(*path))
             reload->detached_path = *path;
         else
-            has_other |= *path != NULL;
+            has_other = true;
     }
-    return has_other || reload->detached_path == NULL;
+    return has_other || reload->detached_path == NULL || reload->written != written_before;
 }
 
 static void report_detached(const struct reload *reload)
@@ -243,6 +257,8 @@ static void report_detached(const struct reload *reload)
     if (reload->detached_path == NULL)
         return;
     *detached |= 1u << reload->file;
+    if (reload->is_retry)
+        return;
     LOG_ERROR("node",
               "cannot reload a file that was replaced, because its mount shows the old one: mount "
               "its directory instead, and restart the container",
@@ -253,8 +269,8 @@ static void read_file(uv_work_t *work)
 {
     struct reload *reload = (struct reload *)work;
     /* The system's authorities, and the files that definitions name, can still change. */
-    reload->is_read = find_detached(reload) || reload->file == RELOADED_TARGET_CA ||
-                      reload->file == RELOADED_DEFINITIONS;
+    reload->is_read = look_at_files(reload) || reload->is_retry ||
+                      reload->file == RELOADED_TARGET_CA || reload->file == RELOADED_DEFINITIONS;
     reload->error = (struct error){0};
     if (reload->is_read && steps[reload->file].read != NULL)
         reload->error.code = steps[reload->file].read(reload->node->settings, reload);
@@ -271,15 +287,17 @@ static void on_file_read(uv_work_t *work, int status)
     if (rc == 0 && reload->is_read && steps[reload->file].take != NULL)
         rc = steps[reload->file].take(reload->node, reload);
     explicit_bzero(&reload->content, sizeof reload->content);
-    if (rc != 0)
+    if (rc != 0 && !reload->is_retry)
         LOG_ERROR(steps[reload->file].component, steps[reload->file].failure,
                   FIELD_TEXT("error", reload->error.text));
-    if (rc == 0)
+    if (rc == 0 && reload->is_read) {
         *refused_ms = 0;
-    else if (*refused_ms == 0)
+        reload->is_unusable = false;
+    } else if (rc != 0 && *refused_ms == 0 && !reload->is_unusable) {
         *refused_ms = clock_ms();
+    }
     report_detached(reload);
-    reload->is_running = false;
+    reload->is_running = reload->is_retry = false;
     if (reload->is_outdated)
         begin_reload(reload);
 }
@@ -299,6 +317,19 @@ static void begin_reload(void *context)
         return;
     reload->is_running = true;
     uv_queue_work(&reload->node->loop, &reload->work, read_file, on_file_read);
+}
+
+/* Leaves pipes alone, whose writers would be used up. */
+static void retry_refused(uv_timer_t *timer)
+{
+    struct node *node = timer->data;
+    for (unsigned i = 0; i < RELOADED_FILES; i++) {
+        struct reload *reload = &node->files->reloads[i];
+        if (node->reload_faults.refused_ms[i] == 0 || reload->is_running || reload->has_pipe)
+            continue;
+        reload->is_retry = true;
+        begin_reload(reload);
+    }
 }
 
 void node_reload_files(struct node *node)
@@ -322,8 +353,11 @@ static void watch(struct reload *reload)
     file_watch_open(&reload->watch, &reload->node->loop, begin_reload, reload);
     file_watch_set(&reload->watch, files, count);
     /* A restart in place keeps the mounts. */
-    (void)find_detached(reload);
+    (void)look_at_files(reload);
     report_detached(reload);
+    /* GOOGLE_APPLICATION_CREDENTIALS may be meant for other programs. */
+    if (reload->file == RELOADED_PUBSUB_CREDENTIALS && has_files(reload) && !reload->has_pipe)
+        reload->is_unusable = google_file_check(reload->paths[0], &reload->error) != 0;
 }
 
 void node_watch_files(struct node *node)
@@ -355,12 +389,16 @@ void node_watch_files(struct node *node)
         memcpy(reload->paths, paths[i], sizeof reload->paths);
         watch(reload);
     }
+    uv_timer_init(&node->loop, &files->retry);
+    files->retry.data = node;
+    uv_timer_start(&files->retry, retry_refused, RETRY_MS, RETRY_MS);
 }
 
 void node_unwatch_files(struct node *node)
 {
     node->files->is_closed = true;
     pipe_copy_end();
+    uv_close((uv_handle_t *)&node->files->retry, NULL);
     for (unsigned i = 0; i < RELOADED_FILES; i++)
         file_watch_close(&node->files->reloads[i].watch);
 }

@@ -1,8 +1,10 @@
 """A file that a node cannot reload is a warning and a metric, until it is corrected."""
 
 import os
+import resource
 import shutil
 import signal
+from pathlib import Path
 
 import pytest
 
@@ -116,6 +118,34 @@ def test_a_certificate_whose_key_follows_is_no_problem(start, files, authority):
     wait_named(node, ["cluster-tls-cert"])
 
 
+def test_a_failure_that_passes_without_a_change_of_the_file_ends(start, files):
+    """The node has no free descriptor for a moment. A network file system fails likewise."""
+    folder, _ = files
+    leaked = make_token(folder / "api-tokens-file", "leaked", "admin")
+    node = start(folder)
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (1, limits[1]))
+    run_program("token", "revoke", "leaked", f"--file={folder / 'api-tokens-file'}")
+    node.wait_log("cannot reload the tokens")
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+    put(folder / "event-types-file", b"\n\x01\xff bad")
+    wait_until(lambda: node.get("/api/topics", headers=bearer(leaked)).status == 401, "revoked")
+    wait_named(node, ["event-types-file"])
+    assert node.log().count("cannot reload the event types") == 1
+
+
+def test_google_credentials_for_other_programs_are_no_problem(new_node, files, tmp_path):
+    """gcloud writes such a file. The node has never been able to use it."""
+    (file := tmp_path / "gcloud.json").write_text('{"type": "authorized_user"}')
+    tokens = f"--api-tokens-file={files[0] / 'api-tokens-file'}"
+    node = new_node(tokens, prefix=["env", f"GOOGLE_APPLICATION_CREDENTIALS={file}"])
+    node.token = files[1]
+    node.process.send_signal(signal.SIGHUP)
+    put(files[0] / "api-tokens-file", b"\x01 bad")
+    wait_until(lambda: problems(node) and failed(node) & {"api-tokens-file"}, "it has reloaded")
+    wait_named(node, ["api-tokens-file"])
+
+
 def test_broken_definitions_keep_their_own_problem(start, files):
     node = start(files[0])
     put(files[0] / "definitions", b"{")
@@ -171,6 +201,13 @@ def test_a_file_that_is_replaced_behind_its_mount_is_a_warning(start, files, tmp
     wait_until(lambda: node.log().count(f"{inside}/definitions") >= 2, "it has reloaded")
     wait_named(node, settings)
     assert node.log().count("tokens read") == 2
+
+    # The mount can still be edited from inside.
+    Path(f"/proc/{node.process.pid}/root{inside}/api-tokens-file").write_bytes(
+        (folder / "api-tokens-file").read_bytes()
+    )
+    wait_until(lambda: node.get("/api/topics", headers=bearer(leaked)).status == 401, "revoked")
+    wait_named(node, settings)
 
     assert node.stop() == 0
     wait_named(node.start(), [])
