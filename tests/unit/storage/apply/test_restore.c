@@ -164,6 +164,28 @@ static void test_the_clock_is_set_back(void **state)
     story_end(&story);
 }
 
+/* A stop that ended in the future would keep new leaders from counting an endpoint's failures. */
+static void test_the_last_stop_is_set_back_with_the_clock(void **state)
+{
+    static const uint64_t year_ms = 365ull * 24 * 3600 * 1000;
+    struct restoration later = restoration;
+    struct command_init init = {.cluster_id = "the first one", .id_space = 7};
+    struct story story;
+    (void)state;
+    later.now_ms = 50 * year_ms;
+    story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
+    command_init_encode(&story.entry, 3000, &init);
+    story_tell(&story);
+    command_level_encode(&story.entry, 3000, &(struct command_level){.level = FEATURE_LEVEL_AWAKE});
+    assert_int_equal(story_tell(&story).code, 0);
+    encode_messages(&story.entry, 60 * year_ms, 1, 1, "1");
+    story_tell(&story);
+    assert_int_equal(identity(&story).awake_ms, 60 * year_ms);
+    restore(&story, &later);
+    assert_int_equal(identity(&story).awake_ms, later.now_ms);
+    story_end(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_it_takes_over),
         cmocka_unit_test(test_messages_keep_their_public_ids),
         cmocka_unit_test(test_the_clock_is_set_back),
+        cmocka_unit_test(test_the_last_stop_is_set_back_with_the_clock),
         cmocka_unit_test(test_there_must_be_a_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
