@@ -29,8 +29,8 @@ def test_the_counters_of_the_dashboard_and_the_alerts_exist_before_they_count(cl
         node.wait_state(node.publish(1)["id"], "delivered")
         return counters_of(node).keys() - before[node].keys()
 
-    assert deliver(leader) == set()
-    # Only a leader has the histograms of publishers.
+    # Only routes in use have a histogram, and only a leader has those of publishers.
+    assert all(re.match(r"postoffice_http_\w+_bucket", key) for key in deliver(leader))
     successor = cluster.followers()[0]
     cluster.make_leader(successor)
-    assert all(re.match(r"postoffice_publisher_\w+_bucket", key) for key in deliver(successor))
+    assert all(re.match(r"postoffice_(http|publisher)_\w+_bucket", key) for key in deliver(successor))
