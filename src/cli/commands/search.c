@@ -116,7 +116,7 @@ const struct flag search_filters[] = {
 
 const struct grid_column message_columns[] = {
     MESSAGE_COLUMNS,
-    {"TYPE", "event_type", VALUE_NAME, 1},
+    {"TYPE", "event_type", VALUE_NAME, 2},
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
@@ -124,7 +124,7 @@ const struct grid_column message_columns[] = {
 static const struct grid_column found_columns[] = {
     MESSAGE_COLUMNS,
     {"UNDELIVERED", "deliveries", VALUE_DELIVERIES, 1},
-    {"TYPE", "event_type", VALUE_NAME, 1},
+    {"TYPE", "event_type", VALUE_NAME, 2},
     {NULL, NULL, VALUE_TEXT, 0},
 };
 

@@ -30,7 +30,7 @@ struct grid {
 };
 
 /* Prints an array of objects. The first call also prints the titles; later calls continue the same
- * table. */
+ * table, and repeat the titles if other columns fit now. */
 void grid_rows(struct grid *grid, const json_t *rows);
 /* Prints which columns with values were hidden. */
 void grid_end(const struct grid *grid);

@@ -5,8 +5,10 @@ from urllib.parse import urlencode
 
 import pytest
 
+from steps.api import on_terminal
 from steps.cli import good, run_at
 from steps.inbox import inbox, post, send
+from terminal import Terminal, plain
 from vendors import NAMED, open_inbox
 
 # Parts of each sender's own example: the type, the body's fields and the headers.
@@ -101,3 +103,22 @@ def test_search_and_tail_end_with_the_type_as_text(node):
     for arguments in ["search"], ["tail", "--count=1"]:
         title, row = good(run_at(node, *arguments)).splitlines()
         assert title.endswith("  TYPE") and row.split()[-1].startswith("paid") and "\x1b" not in row
+
+
+@pytest.mark.parametrize("columns", [80, 120])
+def test_tail_brings_back_the_column_that_was_empty_at_first(node, columns):
+    node.topic()
+    node.publish("x" * 200)
+    tail = Terminal("tail", "--count=2", f"--url={node.url}", columns=columns)
+    tail.wait_for(lambda text: "xxx" in text, "first message")
+    node.publish("y" * 200, attributes={"type": "order.paid"})
+    assert tail.end() == 0
+    *_, titles, row = plain(tail.text()).splitlines()
+    assert row.index("order.paid") == titles.index("TYPE") and len(row) <= columns
+
+
+def test_a_narrow_terminal_keeps_the_payload_rather_than_the_type(node):
+    node.topic()
+    node.publisher("http://127.0.0.1:1/", active=False)
+    node.publish("x" * 200, attributes={"type": "customer.subscription.trial_will_end"})
+    assert '"xxx' in on_terminal(node, "search", columns=50)
