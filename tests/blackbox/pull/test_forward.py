@@ -246,5 +246,5 @@ def test_a_url_needs_no_scheme_but_a_host(orders, receiver, new_forward):
     orders.publisher("pull://anonymous")
     new_forward([orders], receiver.url.removeprefix("http://"))
     orders.wait_state(orders.publish(1)["id"], "delivered")
-    for text in "3000", ":3000":
+    for text in "3000", ":3000", "http:/localhost:3000", "https:localhost", "localhost/a:1":
         assert run_program("forward", text, f"--url={orders.url}").returncode == 2
