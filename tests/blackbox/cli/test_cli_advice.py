@@ -62,6 +62,9 @@ def test_a_pull_target_names_its_worker_and_its_test_says_that_it_waits(node):
     node.topic()
     told = on_terminal(node, "publisher", "create", "-t", "orders", "--target=pull://anonymous")
     assert "postoffice forward" in told and "publisher test" not in told
+    assert "token" not in told
+    named = on_terminal(node, "publisher", "create", "-t", "orders", "--target=pull://laptop")
+    assert "with the token laptop" in named
     test = Terminal("publisher", "test", 1, f"--url={node.url}", columns=250)
     test.wait_for(lambda text: "for a worker" in text, "word of the wait")
     test.process.terminate()
