@@ -157,7 +157,8 @@ static const char *remedy_of_delay(const struct publisher_view *view, enum cause
     if (cause == CAUSE_SLOW)
         return "Raise the option max_in_flight if the target can handle more requests at once.";
     return view->publisher.options.ordering == ORDERING_STRICT
-               ? "Make the target respond faster, or keep the order only by key."
+               ? "Make the target respond faster, or keep the order only by key if the messages "
+                 "have keys."
                : "Make the target respond faster, or spread the messages over more keys.";
 }
 
