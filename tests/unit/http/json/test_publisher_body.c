@@ -128,6 +128,9 @@ static void test_option_errors(void **state)
          "400 body_format: is invalid: payload, payload_with_attributes, "
          "cloudevents, envelope or original is expected"},
         {"\"rate_limit_per_second\":0",
+         "400 rate_limit_per_second: is invalid: it must be above 0; to turn it off, give an empty "
+         "value, or null in JSON"},
+        {"\"rate_limit_per_second\":1000001",
          "400 rate_limit_per_second: is invalid: an integer from 1 to 1000000 "
          "is expected"},
         {"\"headers\":[1]", "400 headers: is invalid: an object of strings is expected"},
