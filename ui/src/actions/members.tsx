@@ -88,7 +88,8 @@ export function Add(props: Props) {
     const next = Math.max(...props.cluster.members.map((member) => member.id)) + 1
     const [id, setId] = useState('')
     const [raft, setRaft] = useState('')
-    const command = `postoffice serve --node-id ${next} --data-dir DIR --cluster-secret-file SECRET --raft-listen 0.0.0.0:4001 --raft-advertise HOST:4001 --join ${location.origin}`
+    const key = props.cluster.secrets?.key == null ? '' : ' --secrets-key-file KEY'
+    const command = `postoffice serve --node-id ${next} --data-dir DIR --cluster-secret-file SECRET${key} --raft-listen 0.0.0.0:4001 --raft-advertise HOST:4001 --join ${location.origin}`
     return (
         <ActionDialog
             title="Add a node"

@@ -56,7 +56,10 @@ test('the cluster page shows the store against its limit', async (t) => {
 test('the cluster page shows the key for stored secrets', async (t) => {
     const key = fileURLToPath(new URL('../../../tests/blackbox/harness/secrets.key', import.meta.url))
     const { cluster } = await startCluster(1, [`--secrets-key-file=${key}`])
-    await says(await open(t, cluster.nodes[0].url, 'cluster'), /Key\s*a27a3497a67f2b07\s*Still to convert\s*0\srecords/)
+    const page = await open(t, cluster.nodes[0].url, 'cluster')
+    await says(page, /Id of the key\s*a27a3497a67f2b07\s*Still to convert\s*0\srecords/)
+    await press(page, 'Add a node…')
+    await says(page, /postoffice serve .* --secrets-key-file KEY /)
 })
 
 test('the cluster page shows what compression saves, and a topic says how it counts', async (t) => {
