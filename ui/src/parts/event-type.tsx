@@ -2,9 +2,16 @@
 import { queryText } from '../api/request.ts'
 import type { MessageListed } from '../api/schema.ts'
 
-export function EventType({ of: message }: { of: Pick<MessageListed, 'topic' | 'event_type' | 'event_type_from'> }) {
-    const { topic, event_type: type, event_type_from: from } = message
-    if (type == null || from == null) return null
+type Typed = Pick<MessageListed, 'topic' | 'attributes' | 'event_type' | 'event_type_from'>
+
+/** An older leader does not send `event_type`. */
+export const typeOf = (message: Typed): string => message.event_type ?? message.attributes.type ?? ''
+
+export function EventType({ of: message }: { of: Typed }) {
+    const { topic } = message
+    const type = typeOf(message)
+    const from = message.event_type_from ?? 'type'
+    if (type === '') return null
     const like = { [`${from.startsWith('/') ? 'field' : 'attr'}.${from}`]: type }
     return (
         <a href={`messages${queryText({ topic, ...like })}`} title={type}>
