@@ -81,13 +81,15 @@ def test_a_link_without_its_type_is_told_so(new_node):
     assert '"postoffice"' in warnings_of(created)["/target"]
     assert "--type postoffice" in run_at(site, "publisher", "test", 1).stderr
     wait_level(site)
-    assert "/target" not in warnings_of(site.post("/api/publishers", {**body, "type": "postoffice"}))
+    created = site.post("/api/publishers", {**body, "type": "postoffice"})
+    assert "/target" not in warnings_of(created)
 
 
 def test_a_target_without_a_scheme_is_told_that_it_is_not_encrypted(node):
     node.topic()
     for target, warns in ("127.0.0.1:1/a", True), ("http://127.0.0.1:1/b", False):
-        created = node.post("/api/publishers", {"topic": "orders", "type": "http", "target": target})
+        body = {"topic": "orders", "type": "http", "target": target}
+        created = node.post("/api/publishers", body)
         assert ("not encrypted" in warnings_of(created).get("/target", "")) == warns
 
 
