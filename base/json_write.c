@@ -45,10 +45,13 @@ void json_write_end(struct json_writer *json, char bracket)
 
 void json_write_name(struct json_writer *json, const char *name)
 {
+    size_t length = strlen(name);
     separate(json);
-    put_byte(json, '"');
-    put(json, name, strlen(name));
-    put(json, "\":", 2);
+    uint8_t *to = encoder_extend(json->out, length + 3);
+    to[0] = '"';
+    memcpy(to + 1, name, length + 1);
+    to[length + 1] = '"';
+    to[length + 2] = ':';
     json->comma = false;
 }
 
@@ -60,13 +63,22 @@ static void put_escape(struct json_writer *json, uint8_t byte)
     };
     char escape[8];
     if (byte < sizeof short_forms && short_forms[byte] != '\0') {
-        escape[0] = '\\';
-        escape[1] = short_forms[byte];
-        put(json, escape, 2);
+        put_byte(json, '\\');
+        put_byte(json, (uint8_t)short_forms[byte]);
         return;
     }
     int length = snprintf(escape, sizeof escape, "\\u%04x", byte);
     put(json, escape, (size_t)length);
+}
+
+/* Returns the offset of the first byte from `at` on that is not ASCII, or needs an escape. */
+static size_t skip_plain(struct slice text, size_t at)
+{
+    at = (size_t)(json_skip_plain(text.data + at, text.data + text.length) - text.data);
+    while (at < text.length && (int8_t)text.data[at] >= 0x20 && text.data[at] != '"' &&
+           text.data[at] != '\\')
+        at++;
+    return at;
 }
 
 void json_write_text(struct json_writer *json, struct slice text)
@@ -75,13 +87,11 @@ void json_write_text(struct json_writer *json, struct slice text)
     put_byte(json, '"');
     size_t plain = 0; /* Where the bytes not yet copied begin. */
     size_t at = 0;
-    while (at < text.length) {
+    while (at < text.length && (at = skip_plain(text, at)) < text.length) {
         uint8_t byte = text.data[at];
-        size_t length = utf8_length(text.data + at, text.length - at);
-        if (length != 0 && byte >= 0x20 && byte != '"' && byte != '\\') {
+        size_t length = byte < 0x80 ? 1 : utf8_length(text.data + at, text.length - at);
+        if (length > 1) {
             at += length;
-            if (length == 1)
-                at = (size_t)(json_skip_plain(text.data + at, text.data + text.length) - text.data);
             continue;
         }
         encoder_bytes(json->out, slice_of(text.data + plain, at - plain));
