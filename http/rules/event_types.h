@@ -6,6 +6,10 @@
  *     order.sent:   An order was sent.
  *     user.deleted
  *
+ * A comma, a semicolon, or a colon and a space may also follow the type. So a spreadsheet's CSV file
+ * works too, and its header row is skipped. A line that looks like a title, other columns or another
+ * format causes a warning (event_type_doubts.h).
+ *
  * Thread: one at a time; reading the file blocks. */
 #ifndef POSTOFFICE_HTTP_EVENT_TYPES_H
 #define POSTOFFICE_HTTP_EVENT_TYPES_H

@@ -1,8 +1,17 @@
 /* inbox_watch.h - counts what each inbox answers, and finds those that lose their sender's requests.
  *
- * Several refusals are a trouble, also between good requests, until one is taken an hour after the
- * last of them. It is only a warning, since anybody can be refused. Requests that do not resemble
- * the sender's count only while nothing has been taken for a day: the kind of inbox may be wrong.
+ * An inbox may be losing only part of its webhooks, so a good request ends no trouble at once:
+ *
+ * - `only_refuses` begins after five refusals, even with good requests in between. It ends with a
+ *   good request at least an hour after the last refusal, or else a day after that refusal.
+ * - `too_large` begins after one 413, and lasts an hour.
+ * - `id_reused` begins after one webhook with a known id and another body, even from a sender that
+ *   only changes a counter in its retries. It lasts a day.
+ *
+ * To ignore scanners, a refusal counts only if the request has a token or one of the sender's own
+ * headers. Other 401s count only while nothing has been accepted for a day, or since the node
+ * started, because the kind of inbox may then be wrong. Anybody can still forge such a request, so
+ * these troubles are only warnings.
  *
  * Each node tells the other members what it has counted since its last news, so all judge alike:
  *

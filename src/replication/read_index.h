@@ -5,6 +5,11 @@
  * is then up to date as of the time when it asked. One question serves all client requests that
  * arrived before it. So unauthenticated clients cannot overload the leader with questions.
  *
+ * A follower catches up before it refuses a token or a webhook, so a new token, inbox or secret
+ * works on every node at once. That takes about one heartbeat. It gives up after three election
+ * timeouts, or beyond BOUND_CATCHING_UP waiting requests or their bytes. The API then returns 401,
+ * and an inbox 503. A member that has no data yet returns 503 for both.
+ *
  * No I/O. Thread: the loop. */
 #ifndef POSTOFFICE_REPLICATION_READ_INDEX_H
 #define POSTOFFICE_REPLICATION_READ_INDEX_H

@@ -53,7 +53,12 @@ struct past_attempts {
  * or one of a gateway that has stopped waiting for it. */
 bool attempt_may_have_arrived(const struct attempt *attempt);
 /* Gives a 503 the class of a broken connection if Envoy says that its own has broken, after the
- * request may have arrived. Every version takes that class as in doubt. */
+ * request may have arrived. Every version takes that class as in doubt.
+ *
+ * Envoy's body begins with "upstream connect error or disconnect/reset before headers". If its reset
+ * reason shows that nothing was sent, such as a connection failure or an overflow, the 503 is an
+ * ordinary one. After a retry by Envoy the outcome is always unknown, because the body names only
+ * the last reason. */
 void attempt_see_through_envoy(struct attempt *attempt);
 /* Returns whether it failed before the first byte of the request. */
 bool attempt_had_no_connection(const struct attempt *attempt);

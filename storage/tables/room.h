@@ -10,6 +10,11 @@
  *    still nearly full. Both marks count only the space that scheduled and open messages leave.
  *    A request whose sweep is unfinished drops only what it needs to stay within twice the limit.
  *
+ * All other topics wait while a request makes room, so it examines only about 100,000 deliveries. If
+ * it needs more, it is accepted anyway, and the rest is removed in the background. Settled messages
+ * behind a long backlog are found in the background too. Until then a request can be refused, but
+ * not under WHEN_FULL_DROP_OLDEST.
+ *
  * *Work* is counted in lookups of a row, of about a microsecond each. The results of apply depend on all
  * numbers here.
  * Thread: the transaction's. */

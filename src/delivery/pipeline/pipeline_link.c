@@ -4,7 +4,9 @@
  *
  * A link has one request under way. A *beat* is one without lines. An idle link sends beats so that
  * the centre knows that the site lives; scheduler_links.c says how often. In an outage, and after a
- * large request has failed, beats are the probes: messages wait until one is answered. */
+ * large request has failed, beats are the probes: messages wait until one is answered. Large means
+ * above 16 KiB, and a link sends one probe every retry_max_seconds. If the centre answers but keeps
+ * refusing a large batch, the link retries it less and less often, down to 1 MB every 15 minutes. */
 #include "pipeline_internal.h"
 
 #include "src/delivery/common/backoff.h"

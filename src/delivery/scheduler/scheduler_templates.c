@@ -4,6 +4,8 @@
  * for targets that respond, and for publishers and topics that hold little. The topic counts most,
  * because a customer can have many publishers, and can let each respond once.
  *
+ * Publishers without a template never wait for this memory.
+ *
  * Busy publishers take their memory back at once, and could keep the others out for ever. So those
  * with nothing in flight queue for a loan: one request from a part that nobody else uses. */
 #include "scheduler_internal.h"

@@ -11,6 +11,29 @@
  *     response --- keep_alive.h ---|--- lingers, reused ---|--- lingers, only watched ---| 52 s
  *                                                 the mark, less the margin
  *
+ * A TCP keep-alive checks a lingering connection every five seconds. A request can still be lost if
+ * servers with different timeouts share a name, or if a server reloads or vanishes just before it.
+ * A pod that has left its Service also still gets requests, for up to two minutes. Any failure
+ * closes that connection and costs the message a retry, so these requests take no lingering one:
+ *
+ * - those of links, and of publishers with at_most_once;
+ * - a message's last attempt, and one that expires within seconds_timeout plus twice
+ *   retry_max_seconds;
+ * - those that a failing pod's status could settle: deletions, and those of publishers with
+ *   success_statuses, or with dead_statuses other than 410;
+ * - those through a proxy or `postoffice forward`, to Pub/Sub, or over HTTP/2.
+ *
+ * A 410, or a 503 with Retry-After, would stop the whole publisher. So on a lingering connection
+ * neither counts, and the request is repeated on a new one.
+ *
+ * An idle connection occupies a place at its server. A new connection therefore first closes the
+ * oldest lingering one at its address and port, whatever that one's host name. Many names at one
+ * address gain little for that reason, and neither does a target with exactly constant gaps between
+ * its messages. A server that allows exactly max_in_flight connections may see the close too late,
+ * and refuse an attempt. If a new connection fails or gets no answer for 1.5 seconds, further idle
+ * ones are closed. After that, or after a lost request, the host's connections do not linger for an
+ * hour.
+ *
  * Times are milliseconds that never run back; `since_ms` is when a connection became idle.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_TARGETS_LINGER_H

@@ -1,25 +1,17 @@
 """A reader who follows a guide from top to bottom sees the output that it shows."""
 
-import re
 import time
 
 import pytest
 
-from manual import blocks, commands, exchanges, on_terminal, replace, wait_ready
+from manual import blocks, replace
 from marks import release_only
 from node import wait_until
+from reader import Reader
 from receiver import ok
 from sandbox import why_not
 
 pytestmark = [release_only, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
-
-# These commands only look, so they are repeated until the node has done its work.
-LOOKS = r"postoffice (search|explain|audit|status|\w+ (list|show|request|refusals))|curl .*/metrics"
-DIFFERS_FROM_RUN_TO_RUN = {
-    "TIME": r"\d{4}-\d\d-\d\d[T\s]\d\d:\d\d:\d\d(\.\d+Z)?|\d\d:\d\d:\d\d|\b\d{10}\b",
-    "ID": r"\b(msg_|po_|whsec_)[\w+/=-]{20,}|\b[0-9a-f]{12,}\b",
-    "DURATION": r"\b\d+( ms|s)\b",
-}
 
 # It closes the connection after each response.
 HTTPS_RECEIVER = """import http.server as h, ssl
@@ -36,83 +28,6 @@ server.socket = tls.wrap_socket(server.socket, server_side=True)
 print("listening", flush=True)
 server.serve_forever()
 """
-
-
-def steady(text):
-    """The words of a text, without colours and what differs from run to run."""
-    text = re.sub(r"\x1b\[[\d;]*m", "", text)
-    for name, pattern in DIFFERS_FROM_RUN_TO_RUN.items():
-        text = re.sub(pattern, name, text)
-    return " ".join(text.split())
-
-
-def expect_eventually(read, shown, fits=str.__eq__):
-    try:
-        wait_until(lambda: fits(steady(read()), steady(shown)), "the output is as shown")
-    except AssertionError:
-        assert steady(read()) == steady(shown)
-        raise
-
-
-class Reader:
-    """Types the examples of a page into a terminal, which keeps its variables."""
-
-    def __init__(self, machine, page):
-        self.machine, self.page = machine, page
-        self.unread = blocks(page, "console")
-        self.receiver = self.received = self.printed = None
-        machine.run("touch .variables")
-
-    def type(self, command, answer=""):
-        """Returns what the command prints, which includes its errors."""
-        script = f". ./.variables; set -a\n{command}\nexport -p >.variables"
-        return on_terminal(self.machine, script, answer)
-
-    def follow(self, heading, count=None):
-        """Runs the next examples under this heading, or all that are left there."""
-        left = [each for each in blocks(self.page, "console", heading) if each in self.unread]
-        assert left, heading
-        for block in left[:count]:
-            self.run(block)
-
-    def follow_to_the_end(self):
-        while self.unread:
-            self.run(self.unread[0])
-
-    def run(self, block):
-        self.unread.remove(block)
-        for command, shown in exchanges(block):
-            if re.match(LOOKS, command):
-                expect_eventually(lambda again=command: self.type(again), shown)
-            elif "[y/N] y\n" in shown:  # The terminal echoes the answer before the question.
-                told = self.type(command, "y").replace("y\n", "", 1)
-                assert steady(told) == steady(shown.replace("[y/N] y", "[y/N]"))
-            else:
-                self.printed = self.type(command)
-                assert steady(self.printed) == steady(shown)
-
-    def serve(self, command="postoffice serve", port=4000):
-        node, _ = self.machine.start(command)
-        wait_ready(self.machine, port)
-        return node
-
-    def listen(self, flags=""):
-        self.stop_listening()
-        self.receiver, self.received = self.machine.start(f"postoffice listen {flags}")
-        wait_until(lambda: "listening" in self.received(), "the receiver is up")
-
-    def stop_listening(self):
-        if self.receiver is not None:
-            self.machine.end(self.receiver)
-            self.receiver = None
-
-    def sign_in(self, flags=""):
-        create = f"postoffice token create --name admin --role admin --quiet {flags}"
-        self.type(f"POSTOFFICE_TOKEN=$({create})")
-
-    def expect_received(self, heading):
-        (shown,) = blocks(self.page, "text", heading)
-        expect_eventually(self.received, shown, str.endswith)
 
 
 @pytest.fixture
@@ -172,12 +87,15 @@ def test_targets(machine, read):
 
 def test_customers(machine, read):
     reader = read("docs/customers.md")
-    reader.sign_in("--file tokens")
     (machine.home / "types").write_text("order.paid      An order was paid.\nuser.deleted\n")
     reader.serve(
-        "postoffice serve --api-tokens-file tokens --event-types-file types "
+        "postoffice serve --event-types-file types "
         "--target-policy strict --target-allow 127.0.0.0/8"
     )
+    _, add_customer, publish = blocks("docs/start-customers.md")
+    reader.type_all(add_customer)
+    reader.follow("Set up")
+    reader.type_all(publish)
     reader.follow_to_the_end()
     reader.listen()
     reader.type("postoffice publisher change 1 --target http://127.0.0.1:8000/ --of-customer no")
@@ -186,7 +104,7 @@ def test_customers(machine, read):
     wait_until(lambda: payload in reader.received(), "it arrives with its type")
 
     # A customer without an endpoint is sent twice its quota, and no message is refused.
-    create = commands("docs/customers.md")[0].splitlines()[0]
+    create = add_customer.splitlines()[1]
     reader.type(replace(create, acme="idle", **{"100MiB": "10KiB"}))
     sent = reader.type(f"""postoffice send -t idle '"{"x" * 2048}"'\n""" * 10)
     assert sent.split() == [str(number) for number in range(2, 12)]
@@ -214,20 +132,19 @@ def test_inbox(read):
     reader = read("docs/inbox.md")
     reader.serve()
     reader.listen()
-    reader.follow("Incoming webhooks")
-    reader.expect_received("Incoming webhooks")
+    reader.type_all(*blocks("docs/start-webhooks.md", under="From GitHub")[1:])
     reader.sign_in()
     reader.follow_to_the_end()
 
 
 def test_sites(machine, read):
     reader = read("docs/sites.md")
-    start_centre, start_site, _ = blocks("docs/sites.md")[0].splitlines()
+    terminals, at_centre, at_site, _ = blocks("docs/start-sites.md")
+    start_centre, start_site, _ = terminals.splitlines()
     centre = reader.serve(start_centre)
     reader.serve(start_site, 4100)
     reader.listen()
-    reader.follow("Set it up")
-    reader.expect_received("Set it up")
+    reader.type_all(at_centre, at_site)
     reader.follow("Find a site's message")
     machine.end(centre)
     reader.follow("When something fails")

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from manual import blocks, commands, on_terminal, replace, wait_ready
+from manual import blocks, on_terminal, replace, wait_ready
 from marks import release_only
 from node import ROOT, wait_until
 from receiver import ok
@@ -123,8 +123,7 @@ def test_a_laptop_and_a_worker_fetch_as_shown(machine, admin_token):
 
 @in_sandbox
 def test_a_shop_sends_its_sales_and_then_takes_prices_as_shown(machine):
-    terminals, _ = blocks("docs/sites.md")
-    sales_at_centre, sales_at_shop, *_ = commands("docs/sites.md")
+    terminals, sales_at_centre, sales_at_shop, _ = blocks("docs/start-sites.md")
     *_, prices_at_centre, prices_at_shop = blocks("docs/pull.md")
     *_, (_, heard) = [machine.start(each) for each in terminals.splitlines()]
     wait_ready(machine)

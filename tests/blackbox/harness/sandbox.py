@@ -30,7 +30,7 @@ ip link set lo up
 exec chroot . bash -c "echo ready; while :; do sleep 1; done"  # Reaps what has ended.
 """
 NAMES = """shop.example shop.example.com crm.example.com login.example.com host
-    erp.example.com node1.example"""
+    erp.example.com hooks.example.com node1.example"""
 HOME = "/home/someone"
 ENVIRONMENT = {"HOME": HOME, "PATH": f"{HOME}/bin:/usr/bin:/bin:/usr/sbin:/sbin", "TERM": "dumb"}
 
