@@ -6,8 +6,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-/* A request that goes out so soon counts as sent when it was dispatched, because the threads need
- * some time for their turns. */
+/* A request that goes out within this time counts as sent when it was dispatched, because
+ * passing it between threads takes a moment. */
 enum { AT_ONCE_MS = 10 };
 
 struct permit_issuer {

@@ -6,7 +6,8 @@
 
 #include <stdlib.h>
 
-/* From a failure to the next untried message, if the target itself has answered. */
+/* The wait between a failed probe and the next untried message, if the error came from the
+ * target itself and not from a gateway. */
 enum { UNTRIED_GAP_MS = 50 };
 
 static void copy_error(struct breaker *breaker, const struct attempt *attempt)
@@ -90,7 +91,7 @@ void breaker_answered(struct breaker *breaker, const struct attempt *attempt, ui
         breaker_succeeded(breaker, most, others, now_ms);
         return;
     }
-    /* A whole backlog may be rejected, and only the first answer is news for the log. */
+    /* The target may reject a whole backlog, so only the first such response is logged. */
     if (circuit->failures == 0 && circuit->error.status == attempt->status)
         return;
     circuit->failures = 0;
@@ -105,7 +106,8 @@ static bool may_cost_message(const struct attempt *error, const struct publisher
     return options->guarantee == AT_MOST_ONCE && attempt_may_have_arrived(error);
 }
 
-/* Returns whether probes back off, because no message can be to blame, or each may cost one. */
+/* Returns whether the waits between probes keep growing. They do if no message can be to
+ * blame, or if each probe may make a message ambiguous. */
 static bool backs_off(const struct attempt *error, const struct publisher_options *options)
 {
     return options->type == PUBLISHER_LINK || attempt_had_no_connection(error) ||
@@ -132,7 +134,8 @@ void breaker_offer(struct breaker *breaker, const struct publisher_options *opti
     breaker->untried_ms = has_untried && !backs_off(error, options) ? at_ms : 0;
 }
 
-/* Connection checks find an unreachable target sooner than probes would. */
+/* Returns the wait until the next planned probe. It can be long for an unreachable target,
+ * because connection checks notice its return. */
 static uint64_t next_wait_ms(struct circuit *circuit, const struct publisher_options *options,
                              uint64_t random)
 {
@@ -155,10 +158,10 @@ void breaker_failed(struct breaker *breaker, const struct publisher_options *opt
     struct circuit *circuit = &breaker->circuit;
     bool was_open = breaker_is_open(breaker);
     circuit->failures++;
-    /* The target has answered since it opened, so this outage is only beginning. */
+    /* The target has responded since the circuit opened, so the outage is counted from now. */
     if (was_open && circuit->failures <= BREAKER_FAILURES)
         move(breaker, CIRCUIT_OPEN, now_ms);
-    /* Requests that were sent before it opened are no probes. */
+    /* A request that was sent before the circuit opened is not a probe. */
     if (was_open ? !probe : circuit->failures < BREAKER_FAILURES)
         return;
     if (!was_open)
@@ -169,7 +172,7 @@ void breaker_failed(struct breaker *breaker, const struct publisher_options *opt
     copy_error(breaker, attempt);
     breaker->failed_ms = now_ms;
     breaker->untried_ms = 0;
-    /* An untried message that went early leaves the plan, and the log, as they are. */
+    /* The failure of an early probe does not move the planned probe, so there is nothing to log. */
     if (now_ms < circuit->next_probe_ms && !backs_off(attempt, options))
         return;
     circuit->next_probe_ms = now_ms + next_wait_ms(circuit, options, random);

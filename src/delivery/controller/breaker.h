@@ -35,12 +35,13 @@
 enum { BREAKER_FAILURES = 5, BREAKER_FIRST_PROBE_MS = 1000 };
 
 struct breaker {
-    struct circuit circuit; /* Its error's response points to `text`. */
-    uint8_t *text;          /* Owned; NULL: no error has had one. */
-    uint32_t window;        /* In RAMPING. */
-    uint64_t failed_ms;     /* The last failure while it is open. */
-    uint64_t untried_ms;    /* An untried message waits, and may go then; 0: none. */
-    bool changed;           /* Since breaker_take_change(). */
+    struct circuit circuit; /* The circuit's state. The response of its error points to `text`. */
+    uint8_t *text;          /* The last error's response, owned; NULL: no error has had one. */
+    uint32_t window;        /* The most requests in flight while the state is RAMPING. */
+    uint64_t failed_ms;     /* When the last probe failed, or else when the circuit opened. */
+    /* When a message that was never tried may go out as an early probe; 0: none may. */
+    uint64_t untried_ms;
+    bool changed; /* The circuit has changed since breaker_take_change(). */
 };
 
 /* Continues with the state from the log, which is copied. */
@@ -56,20 +57,24 @@ static inline bool breaker_is_open(const struct breaker *breaker)
 {
     return breaker->circuit.state == CIRCUIT_OPEN;
 }
-/* Return whether it is open and untried messages wait for the planned probe, and whether the next
- * probe follows the last one within a moment. */
+/* breaker_backs_off() returns whether the circuit is open and even untried messages must
+ * wait for the planned probe. breaker_probes_quickly() returns whether it is open and the
+ * next probe follows the last one within a moment. */
 bool breaker_backs_off(const struct breaker *breaker, const struct publisher_options *options);
 bool breaker_probes_quickly(const struct breaker *breaker);
-/* Sets untried_ms. */
+/* Tells the breaker whether an untried message waits. If so, the breaker may allow an early
+ * probe (`untried_ms`). */
 void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
                    bool has_untried);
 
-/* `others`: requests in flight. */
+/* Notes a success. `others` is the number of requests that are still in flight. */
 void breaker_succeeded(struct breaker *breaker, uint32_t most, uint32_t others, uint64_t now_ms);
-/* Takes a rejection or a 429, which ends the row of failures. `others`: requests in flight. */
+/* Notes a rejection or a 429, which ends the series of failures. `others` is the number of
+ * requests that are still in flight. */
 void breaker_answered(struct breaker *breaker, const struct attempt *attempt, uint32_t most,
                       uint32_t others, uint64_t now_ms);
-/* `probe`: the request was sent while the circuit was open. `random` is for jitter. */
+/* Notes a failure. `probe` says that the request was sent while the circuit was open.
+ * `random` is for jitter. */
 void breaker_failed(struct breaker *breaker, const struct publisher_options *options,
                     const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms);
 /* Delays the next probe: the target answered with Retry-After. */
@@ -79,7 +84,7 @@ void breaker_probe_by(struct breaker *breaker, uint64_t at_ms);
 /* Closes the circuit: the publisher has a new target. */
 void breaker_close(struct breaker *breaker, uint64_t now_ms);
 
-/* Returns whether there is a change to be logged, once. */
+/* Returns whether there is a change to log, and clears that flag. */
 bool breaker_take_change(struct breaker *breaker);
 
 #endif

@@ -4,26 +4,27 @@
 
 enum {
     HOLD_MS = 18 * 1000,
-    RAMP_MS = 8 * 1000, /* From the end of the hold to the knee; also the longest backoff. */
+    RAMP_MS = 8 * 1000, /* The time from the end of HOLD to the knee, and the longest backoff. */
     REST_MS = 300 * 1000,
-    CATCH_UP_MS = 4, /* A request that is so late does not delay the next one. */
-    MANY = 12,       /* So many requests say something. */
+    CATCH_UP_MS = 4, /* A request that is at most this late does not delay the next one. */
+    MANY = 12,       /* The number of requests that is enough to draw a conclusion. */
     TRUST_FIRST = 2,
     TRUST_LOW = 6,
-    TRUST_MAX = 40,         /* Also after the target has refused most requests without a limit. */
-    RATE_MAX = 1000 * 1000, /* It limits nothing. */
+    /* The highest trust. It is also set when the target refuses most unpaced requests. */
+    TRUST_MAX = 40,
+    RATE_MAX = 1000 * 1000, /* A rate so high that it limits nothing. */
 };
 
 static const double RATE_MIN = 1000.0 / (HOLD_MS + RAMP_MS);
-static const double MARGIN = 0.993; /* Below a limit that was measured, ... */
-static const double CUT = 0.96;     /* ... and below a rate that was refused. */
+static const double MARGIN = 0.993; /* The factor by which to stay below a measured limit. */
+static const double CUT = 0.96;     /* The factor by which to stay below a refused rate. */
 
 /* A run that has ended. */
 struct run {
     double taken;
-    double ms;      /* With the pause at its end, ... */
-    double busy_ms; /* ... and without. */
-    double rate;    /* What it proves. */
+    double ms;      /* The run's length, including the Retry-After at its end. */
+    double busy_ms; /* The run's length without that pause. */
+    double rate;    /* The rate that the run proves, in requests a second. */
 };
 
 void pace_forget(struct pace *pace)
@@ -43,7 +44,8 @@ static bool is_on_ramp(const struct pace *pace, uint64_t at_ms)
     return pace->base != 0 && (double)at_ms >= pace->knee_ms - RAMP_MS;
 }
 
-/* Returns by how many seconds a success advances the ramp. Beyond the knee the old limit is gone. */
+/* Returns by how many seconds a success advances the ramp. Successes speed it up only
+ * beyond the knee, where the old limit has evidently gone. */
 static double advance(const struct pace *pace, const struct paced_request *request)
 {
     bool is_beyond = pace->base != 0 && (double)request->sent_ms > pace->knee_ms;
@@ -54,7 +56,8 @@ static double advance(const struct pace *pace, const struct paced_request *reque
 
 double pace_rate(const struct pace *pace, uint64_t now_ms)
 {
-    /* A refusal is quick, and renews the whole wait. A success may take long to end it. */
+    /* During a backoff, allow four requests per wait. A refusal returns quickly and
+     * restores the whole wait, whereas a success may take long to return and end it. */
     if (pace_backs_off(pace))
         return fmin(4000 / pace->wait_ms, pace->base != 0 ? pace->base : RATE_MAX);
     return pace->base == 0 ? 0 : pace->base + added_rate(pace, now_ms);
@@ -71,7 +74,8 @@ static double next_after(const struct pace *pace, double sent_ms, uint64_t now_m
 {
     if (pace_is_free(pace))
         return 0;
-    /* A low rate must not sleep through the knee. */
+    /* At a low rate the gap could last beyond the knee, so it ends there, but not within a
+     * second. */
     return fmin(sent_ms + 1000 / pace_rate(pace, now_ms), fmax(pace->knee_ms, sent_ms + 1000));
 }
 
@@ -88,8 +92,8 @@ uint32_t pace_sent(struct pace *pace, uint64_t now_ms)
 
 /* ---- Runs ---- */
 
-/* Returns the number with which the next run begins. Later requests that have ended already are
- * counted in this one. */
+/* Returns the number of the next run's first request. Requests that were sent after the
+ * refused one, but have already ended, belong to the current run. */
 static uint32_t run_end(const struct pace *pace, const struct paced_request *request)
 {
     double later = fdim(request->others, request->older);
@@ -101,13 +105,15 @@ static struct run run_until(const struct pace *pace, const struct paced_request 
     struct run run = {.taken = (int32_t)(run_end(pace, request) - 1 - pace->first),
                       .busy_ms = fdim((double)request->sent_ms, (double)pace->run_ms)};
     run.ms = run.busy_ms + request->pause_ms;
-    /* Part of a token, or a refusal that overtakes another, would falsify a short run. */
+    /* Subtract a margin. A partly refilled token, or refusals that return out of order,
+     * would make a short run overstate the rate. */
     double doubt = run.ms < HOLD_MS || pace->base == 0 ? 1.5 : 0.5;
     run.rate = MARGIN * 1000 * (run.taken - doubt) / fmax(run.ms, 1000);
     return run;
 }
 
-/* `knee_in_ms` counts from the end of the pause. */
+/* Begins a run after the refusal of `request`. `knee_in_ms` counts from the end of its
+ * Retry-After. */
 static void begin_run(struct pace *pace, const struct paced_request *request, double knee_in_ms)
 {
     pace->run_ms = request->sent_ms + request->pause_ms;
@@ -115,8 +121,9 @@ static void begin_run(struct pace *pace, const struct paced_request *request, do
     pace->knee_ms = (double)pace->refused_ms + request->pause_ms + knee_in_ms;
 }
 
-/* In any span of time a target takes its limit, and one burst. Returns the highest limit that follows
- * from the whole run, or from the last doublings of its ramp. */
+/* Estimates the target's limit. In any span of time, a target accepts at most its limit
+ * plus one burst. The result is the highest limit that follows from the whole run, or from
+ * the last doublings of its ramp. */
 static double guess_limit(const struct pace *pace, const struct paced_request *request,
                           struct run run)
 {
@@ -135,12 +142,14 @@ static double guess_limit(const struct pace *pace, const struct paced_request *r
 static void end_ramp(struct pace *pace, struct run run, double limit)
 {
     if (run.ms >= HOLD_MS) {
-        /* Random refusals would have let the ramp go on. */
+        /* A refusal near the proven rate confirms a real limit. Random refusals would have
+         * let the ramp go further. */
         bool is_expected = run.rate < 1.15 * pace->proven;
         pace->trust = is_expected ? pace->trust + 1 + fmin(run.taken / (2 * MANY), 2)
                                   : fmin(pace->trust, TRUST_LOW + pace->trust / 4);
         pace->burst /= 2;
-        /* The next hold follows a pause too, so this base will hold again. */
+        /* This base has lasted through a hold. The next hold also follows a pause, so it
+         * will last again. */
         pace->proven = fmax(pace->proven, fmin(MARGIN * pace->base, run.rate / CUT));
     }
     pace->proven = fmax(pace->proven, run.rate);
@@ -149,13 +158,15 @@ static void end_ramp(struct pace *pace, struct run run, double limit)
 
 static void end_hold(struct pace *pace, struct run run, double limit)
 {
-    /* The end of a quota may have come early in the run that proved the rate. */
+    /* The proven rate may be too high, if a quota was renewed early in the run that proved it. */
     double shortfall =
         fmin(fdim(pace->proven * run.busy_ms, 1000 * (run.taken + 1)) / HOLD_MS, pace->proven / 8);
-    /* So few refusals cost nothing, and may have another cause beside the limit. */
+    /* Rare refusals cost little, and may have another cause than the limit, so the rate is
+     * barely cut. */
     bool is_cheap = pace->trust > TRUST_LOW && run.taken >= MANY && run.ms == run.busy_ms;
     double highest = (is_cheap ? MARGIN : CUT) * pace->base;
-    pace->trust -= MARGIN * pace->base > pace->proven ? 1 : 2; /* A guess may be wrong. */
+    /* The refusal of a guessed rate costs less trust than that of a proven one. */
+    pace->trust -= MARGIN * pace->base > pace->proven ? 1 : 2;
     pace->burst = fmin(4 * pace->burst + 0.25, 2 * (pace->base + 2));
     pace->proven = fmax(fmin(fmax(pace->proven - shortfall, run.rate), highest), RATE_MIN);
     pace->base = pace->trust < 0 ? 0 : fmax(pace->proven, CUT * limit);
@@ -164,7 +175,8 @@ static void end_hold(struct pace *pace, struct run run, double limit)
 static void refuse_paced(struct pace *pace, const struct paced_request *request, struct run run)
 {
     if (run.taken <= 0) {
-        /* A long wait means that a quota is used up, which a lower rate does not help. */
+        /* Lower the rate only while the wait is short. A long wait means that a quota is
+         * used up, and a lower rate would not help. */
         if (pace->wait_ms < 500 + 2000 / pace->base)
             pace->base = sqrt(pace->base * pace->proven);
         pace->wait_ms = fmin(fmax(2 * pace->wait_ms, 1000 / pace->base), RAMP_MS);
@@ -175,7 +187,8 @@ static void refuse_paced(struct pace *pace, const struct paced_request *request,
         end_ramp(pace, run, guess_limit(pace, request, run));
     else
         end_hold(pace, run, guess_limit(pace, request, run));
-    /* A hold of a few requests may pass by chance. And long pauses make a wrong search costly. */
+    /* Limit the trust at low rates, where a hold of a few requests may pass by chance.
+     * Limit it further if Retry-After is long, which makes a wrong rate costly. */
     double cost = fmin(fmax(request->pause_ms / 1000.0, 1), 3);
     pace->trust = fmin(pace->trust, fmin(TRUST_LOW * (1 + pace->proven / cost), TRUST_MAX / cost));
     pace->wait_ms = 0;
@@ -186,10 +199,11 @@ static void refuse_free(struct pace *pace, const struct paced_request *request, 
 {
     bool is_shown = pace->trust == TRUST_MAX;
     bool rests = (double)pace->refused_ms < pace->knee_ms;
-    /* A rest ends early if most requests are refused, or if it delivers far less than the pace did. */
+    /* A rest ends early if most requests are refused, or if far fewer are accepted than
+     * with pacing. */
     bool is_worse = is_shown || (run.busy_ms > request->pause_ms && 8 * run.rate < pace->proven);
     if (pace->run_ms == 0 || (double)request->sent_ms > pace->knee_ms + REST_MS) {
-        begin_run(pace, request, 0); /* The first refusal only begins the count. */
+        begin_run(pace, request, 0); /* The first refusal only starts the measurement. */
     } else if (run.ms >= 1000 && run.taken > (is_shown ? 3 : 8) && (!rests || is_worse)) {
         pace->proven = fmax(run.rate, RATE_MIN);
         pace->base = fmax(pace->proven, CUT * 1000 * run.taken / run.ms);
@@ -200,16 +214,17 @@ static void refuse_free(struct pace *pace, const struct paced_request *request, 
     }
 }
 
-/* A limit that shows itself again is measured at a few times the last rate. A flood would take
- * all from those who share it. */
+/* Returns the least wait between requests while a limit is measured again during a rest. It
+ * keeps the rate at a few times the last proven one, because a flood would starve other
+ * clients that share the limit. */
 static double least_wait_ms(const struct pace *pace, uint64_t now_ms)
 {
     bool measures = pace->trust == TRUST_MAX && now_ms < pace->run_ms + 2000;
     return measures && (double)now_ms < pace->knee_ms ? 1000 / (pace->proven + 2) : 0;
 }
 
-/* The wait begins so small that it matters only after many more refusals than successes, which show
- * a limit. */
+/* Doubles the wait between requests. The wait begins so small that it has an effect only
+ * after many more refusals than successes, which is the sign of a limit. */
 static void back_off(struct pace *pace, const struct paced_request *request)
 {
     pace->wait_ms = fmax(2 * pace->wait_ms, exp2(-(double)MANY - request->others));
@@ -225,9 +240,10 @@ static void back_off(struct pace *pace, const struct paced_request *request)
 void pace_refused(struct pace *pace, const struct paced_request *request, uint64_t now_ms)
 {
     struct run run = run_until(pace, request);
-    /* What was sent before the last reaction is no reason for another. */
+    /* A request that was sent before the last reaction to a refusal causes no further reaction. */
     bool is_news = request->sent_ms > pace->refused_ms;
-    if (!is_news && request->sent_ms <= pace->run_ms) { /* It belongs to the run before. */
+    /* The request belongs to the previous run. */
+    if (!is_news && request->sent_ms <= pace->run_ms) {
         pace->first = run_end(pace, request);
         return;
     }
@@ -270,10 +286,12 @@ void pace_succeeded(struct pace *pace, const struct paced_request *request, uint
 
 double pace_rate_to_explain(const struct pace *pace, const struct paced_request *request)
 {
-    /* A limit without a burst also takes only one of the requests that follow a pause. */
+    /* After a pause, a rate limit without a burst also accepts only one request. So this is
+     * no evidence of a limit on concurrency. */
     if (pace->base == 0 && request->older <= 1 && request->pause_ms != 0)
         return 0;
-    /* On the ramp the pace expects a refusal itself. A single worker needs no rate to be known. */
+    /* On the ramp the pace itself explains a refusal, so a pool must explain a higher rate.
+     * A pool of one worker can be recognised even if no rate is known. */
     return fmax(pace->proven * (is_on_ramp(pace, request->sent_ms) ? 1.1 : 0.8),
                 request->older == 1 ? RATE_MIN : 0);
 }

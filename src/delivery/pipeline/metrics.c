@@ -34,13 +34,15 @@ double delivery_rate_per_second(const struct delivery_rate *rate, uint64_t now_m
     if (passed_ms >= 2 * WINDOW_MS)
         return 0;
     uint64_t left_ms = WINDOW_MS - passed_ms % WINDOW_MS;
-    double share = (double)left_ms / WINDOW_MS; /* Of the window before. */
+    /* The part of the previous window that still counts. */
+    double share = (double)left_ms / WINDOW_MS;
     double count =
         passed_ms < WINDOW_MS ? rate->count_before * share + rate->count : rate->count * share;
     return count * 1000 / WINDOW_MS;
 }
 
-/* A clock that was set back makes these differences large, too. */
+/* Moves on to the next minute if one has passed. If the clock was set back, the unsigned
+ * difference is large, and the count starts afresh. */
 static void turn_minute(struct throttled_rate *rate, uint64_t now_ms)
 {
     uint64_t passed_ms = now_ms - rate->minute_ms;

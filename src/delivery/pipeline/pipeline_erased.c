@@ -5,7 +5,8 @@
 
 #include "storage/model/attempt.h"
 
-/* The circuit is logged again, because a command with the answer may be in flight. */
+/* Drops the response from the circuit's last error, since it may quote an erased message.
+ * The circuit is logged again, because a command with that response may be in flight. */
 static void forget_answer(struct pipeline *pipeline)
 {
     pipeline->throttle.changed |=

@@ -14,15 +14,17 @@
 #include "storage/model/pull.h"
 
 enum {
-    LARGE_BYTES = 16 * 1024, /* A smaller request costs little more than its connection. */
-    /* A request that the centre keeps refusing uses at most so many bytes for each retry_max_seconds. */
+    LARGE_BYTES = 16 * 1024, /* A request up to this size costs little more than its connection. */
+    /* A request that the centre keeps refusing is resent so rarely that it uses at most
+     * this many bytes per retry_max_seconds. */
     REFUSED_BYTES = 32 * 1024,
     TIMEOUT_SECONDS_MAX = 3600,
-    HOLD_RETRIES = 10, /* Retry-After holds a link for at most so many times retry_max_seconds. */
+    HOLD_RETRIES = 10, /* The longest Retry-After of a link, as a multiple of retry_max_seconds. */
 };
 
-/* Returns whether the link reports while it is idle. One that is pulled does so only until a new
- * fetcher has brought an answer: the line is the other side's, whose polls show that it works. */
+/* Returns whether the link keeps sending beats while it is idle. A pulled link sends one
+ * only when a new process polls, until it is answered. The other side owns that connection,
+ * and its polls show that it works. */
 static bool link_beats(const struct pipeline *pipeline)
 {
     return pipeline_is_link(pipeline) && !target_is_pulled(pipeline->options.target);
@@ -122,7 +124,8 @@ static bool is_idle(const struct pipeline *pipeline)
            !pipeline->reload.needs_counts && pipeline->link.replay != REPLAY_PROPOSED;
 }
 
-/* An idle link may still have messages to send out of order. */
+/* Returns whether the link has nothing at all to send. An idle link may still have
+ * unordered retries, as from a replay. */
 static bool has_nothing(const struct pipeline *pipeline)
 {
     const struct retries *retries = &pipeline->retries;
@@ -135,8 +138,9 @@ uint64_t link_held_until_ms(const struct pipeline *pipeline, uint64_t now_ms)
     return pipeline->link.probe.is_needed ? now_ms + link_hold_ms_max(pipeline) : 0;
 }
 
-/* It keeps the interval that the centre was told, and repeats a failed one until the circuit opens.
- * So one in two beats is enough where they cost. */
+/* Returns when an idle link sends its next beat. The interval is at most the one that the
+ * centre was told. A failed beat is repeated until the circuit opens, so a link that shares
+ * its beats can save traffic by sending only every second one. */
 static uint64_t idle_beat_ms(const struct pipeline *pipeline, uint64_t now_ms)
 {
     uint64_t sent_ms = pipeline->link.sent_ms;
@@ -164,7 +168,8 @@ static uint64_t plan_beat(struct pipeline *pipeline, bool stopped, uint64_t now_
     if (pipeline->link.beat == BEAT_SENT)
         return 0;
     bool probes = pipeline->link.probe.is_needed && !has_nothing(pipeline);
-    /* Messages may gather for longer than the centre waits before it calls a site silent. */
+    /* Beat also while messages gather for the next round. That may take so long that the
+     * centre would report the site as silent. */
     bool is_quiet = is_idle(pipeline) || (round_gathers(pipeline) && pipeline->slots.used == 0);
     bool may_beat = !stopped && (probes ? !link_is_busy(pipeline) : is_quiet);
     uint64_t due_ms = probes ? probe_beat_ms(pipeline, now_ms) : idle_beat_ms(pipeline, now_ms);
@@ -174,14 +179,15 @@ static uint64_t plan_beat(struct pipeline *pipeline, bool stopped, uint64_t now_
     return may_beat ? due_ms : 0;
 }
 
-/* While messages wait, the first of them is not known: `again` keeps the centre from using `next`. */
+/* While messages wait, the position of the first is not known. The beat then sets `again`,
+ * which makes the centre ignore `next`. */
 void link_send_beat(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
 {
     bool idle = is_idle(pipeline);
     pipeline->link.beat = BEAT_SENT;
     *ret_send = pipeline_empty_send(pipeline, PIPELINE_BEAT_TOKEN);
     ret_send->beat = true;
-    /* Many links beat at once after a start, and then not for long. */
+    /* Many links beat at once after a start, and then rarely, so their connections are not kept. */
     ret_send->closes = idle && pipeline->link.share > 1;
     ret_send->link = make_head(pipeline, !idle, idle, pipeline->feed.next, now_ms);
 }
@@ -201,7 +207,7 @@ void link_replay_applied(struct pipeline *pipeline, int code, bool lacks)
         return;
     pipeline->link.head.resent_upto = pipeline->link.loss.upto;
     pipeline->link.lacks = lacks;
-    if (lacks) /* There may be no line to tell it with. */
+    if (lacks) /* Tell the centre with a beat, since there may be no message to send. */
         pipeline->link.sent_ms = 0;
 }
 
@@ -241,14 +247,15 @@ static void note_answer(struct pipeline *pipeline, const struct link_answer *ans
     note_loss(pipeline, answer);
 }
 
-/* An older centre may have taken the place of a newer one. */
+/* Forgets the centre's identity after a 400, because an older version may have replaced it. */
 static void note_failure(struct pipeline *pipeline, const struct attempt *attempt)
 {
     if (attempt->status == 400)
         pipeline->link.centre = 0;
 }
 
-/* A beat that is answered does not close the circuit while messages wait: they may be refused. */
+/* Notes an answered beat. It closes the circuit only if no message waits, because the
+ * centre may still refuse messages. */
 static void beat_answered(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct link_probe *probe = &pipeline->link.probe;
@@ -264,7 +271,8 @@ static void beat_answered(struct pipeline *pipeline, uint64_t now_ms)
                      : probe->payload_ms < next_ms ? probe->payload_ms
                                                    : next_ms;
     if (was_needed && !probe->is_needed && pipeline_in_outage(pipeline))
-        pipeline->link.sent_ms = 0; /* If none is left to send, an idle beat closes it. */
+        /* If no message is left to send, the next beat closes the circuit. */
+        pipeline->link.sent_ms = 0;
 }
 
 static void beat_failed(struct pipeline *pipeline, const struct attempt *attempt, uint64_t now_ms)
@@ -319,8 +327,9 @@ void link_take_result(struct pipeline *pipeline, const struct slot *slot,
     }
 }
 
-/* A proxy takes a request at once, and passes it on at the speed of the line. One message has no
- * half, so it gets more time. */
+/* Doubles the timeout after a request with a single message has timed out, since that
+ * cannot be halved. A proxy hides a slow upload: it accepts the request at once, and passes
+ * it on at the speed of the network. */
 static void extend_timeout(struct pipeline *pipeline, const struct target_result *result)
 {
     struct link_probe *probe = &pipeline->link.probe;
@@ -329,7 +338,7 @@ static void extend_timeout(struct pipeline *pipeline, const struct target_result
         probe->patience++;
 }
 
-/* The centre answers beats, and refuses this: its topic may be full. */
+/* Delays messages that the centre refuses although it answers beats, as when its topic is full. */
 static void delay_payload(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct link_probe *probe = &pipeline->link.probe;

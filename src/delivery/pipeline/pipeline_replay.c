@@ -8,13 +8,13 @@
 
 #include <sys/param.h>
 
-/* Each turn would split a link's batches for the rest of its replay. */
 bool replay_takes_turns(const struct pipeline *pipeline, const struct prefetched *retry)
 {
     return retry->replay_id != 0 && !pipeline_is_link(pipeline);
 }
 
-/* The store hides the rest of a sequence while a part of it is open. */
+/* Returns whether a read may have missed retries. The store hides the rest of a sequence
+ * while a part of it is open. */
 static bool some_may_be_hidden(const struct pipeline *pipeline)
 {
     return sequence_may_wait(pipeline) && pipeline->order.waits > 0;
@@ -53,7 +53,8 @@ void replay_take_due(struct pipeline *pipeline, bool is_valid, const struct pref
     if (!retries->unsent.is_read)
         return;
     retries->unsent.is_read = false;
-    /* Messages that were found may be dropped before they are sent, so only an empty result ends it. */
+    /* Only an empty result ends the search, because messages that were found may be dropped
+     * from memory before they are sent. */
     if (!is_valid || count > 0)
         retries->unsent.is_searched = false;
     else if (retries->unsent.is_searched && !some_may_be_hidden(pipeline))

@@ -26,7 +26,7 @@ void pull_share_count_held(struct pull_share *share, uint64_t worker)
     share->held += worker == share->worker;
 }
 
-/* Returns how many requests the rivals get before a worker that holds so many. */
+/* Returns how many requests the rivals get before a worker that holds `held` gets another. */
 static uint32_t count_before(const struct pull_share *share, uint32_t held)
 {
     uint32_t count = 0;

@@ -19,16 +19,17 @@ struct leadership;
 
 struct leadership_options {
     uint32_t node_id;
-    uint32_t sends_max; /* Requests in flight over all publishers. */
+    uint32_t sends_max; /* The most requests in flight over all publishers. */
 };
 
-/* Borrows the catalog, which must apply each command first. */
+/* Creates the leadership. It borrows the catalog, which must apply each command before
+ * leadership_apply() sees it. */
 struct leadership *leadership_new(const struct delivery_port *port,
                                   const struct leadership_options *options,
                                   const struct catalog *catalog);
 void leadership_free(struct leadership *leadership); /* NULL is fine. */
 
-/* This node was elected. */
+/* Begins delivery with a takeover. Call it when this node was elected. */
 void leadership_lead(struct leadership *leadership, uint64_t now_ms);
 void leadership_deposed(struct leadership *leadership);
 
@@ -46,8 +47,9 @@ bool leadership_wake(struct leadership *leadership, uint32_t publisher_id, uint6
 
 /* ---- The log ---- */
 
-/* A command with messages was proposed, and no other command in flight allots ids. Proposes the
- * messages' grants right behind it, as far as possible. */
+/* Proposes the grants for a command's messages right behind that command, as far as
+ * possible. Call it just after proposing the command, and only if no other command in
+ * flight assigns ids. */
 void leadership_grant_early(struct leadership *leadership, const struct command *command,
                             uint64_t now_ms);
 /* Takes an applied command, after the catalog has applied it. */
@@ -57,13 +59,15 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
 /* Lets pipelines act. Call it once a turn of the loop. */
 void leadership_run(struct leadership *leadership, uint64_t now_ms);
 
-/* Returns whether this node may send requests of this epoch now; epoch 0 stands for any epoch and
- * publisher. A process that stood still may have been deposed, or lead again after others have
- * delivered, and the publisher may have been deleted. */
+/* Returns whether this node may send requests of this epoch now; epoch 0 stands for any
+ * epoch and publisher. The check is needed because a process can be paused. Meanwhile it
+ * may have been deposed, or re-elected after others have delivered, and the publisher may
+ * have been deleted. */
 bool leadership_may_send(const struct leadership *leadership, uint32_t epoch,
                          uint32_t publisher_id);
-/* Returns whether this request may go out. Call it immediately before its first byte does, which
- * may be long after send(): also what holds a publisher back must hold then (pipeline_admit()). */
+/* Returns whether this request may go out. Call it immediately before the first byte is
+ * sent, which may be long after send(). It also checks whether the publisher is held back
+ * by then (pipeline_admit()). */
 bool leadership_admit(struct leadership *leadership, uint32_t epoch, uint32_t publisher_id,
                       uint64_t token, uint64_t now_ms);
 /* Returns whether all pipelines are loaded. */
@@ -74,10 +78,10 @@ void leadership_drain(struct leadership *leadership);
 /* Delivers again, beginning with a takeover, if this node still leads. */
 void leadership_resume(struct leadership *leadership, uint64_t now_ms);
 bool leadership_is_draining(const struct leadership *leadership);
-/* Returns whether it drains, and nothing is open any more. */
+/* Returns whether the leadership is draining and no message is open any more. */
 bool leadership_is_drained(const struct leadership *leadership);
 
-/* Says whether messages are refused for lack of space. */
+/* Notes whether the store is full, so that new messages are refused. */
 void leadership_set_full(struct leadership *leadership, bool full);
 
 /* Trusts this node's wall clock while it shows at most `upto_ms`; 0: not at all. Without trust
@@ -85,18 +89,18 @@ void leadership_set_full(struct leadership *leadership, bool full);
 void leadership_trust_clock(struct leadership *leadership, uint64_t upto_ms);
 bool leadership_trusts_clock(const struct leadership *leadership, uint64_t now_ms);
 
-/* Returns false if this node does not deliver to the publisher now. */
+/* Gets a publisher's statistics. Returns false if this node does not deliver to it now. */
 bool leadership_activity(const struct leadership *leadership, uint32_t publisher_id,
                          uint64_t now_ms, struct pipeline_statistics *ret_statistics);
-/* Returns the sums over all epochs. */
+/* Returns the statistics, summed over all of this node's times as the leader. */
 struct scheduler_statistics leadership_statistics(const struct leadership *leadership);
 
-/* Returns whether the topic may have messages without a position that are due by this time. It knows
- * only of applied commands. */
+/* Returns whether the topic may have scheduled messages that are due by `by_ms` and not
+ * released yet. It knows only of applied commands. */
 bool leadership_may_have_due(const struct leadership *leadership, uint32_t topic_id,
                              uint64_t by_ms);
-/* Call it before messages are proposed with this time. Releases the topic's scheduled messages that
- * are due, so that the new ones line up behind them. */
+/* Releases the topic's scheduled messages that are due, so that new messages line up behind
+ * them. Call it before proposing messages with the time `now_ms`. */
 void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);
 
 #endif

@@ -1,20 +1,22 @@
 /* How many requests a publisher may begin with, while its target may be down.
  *
- * A request that fails costs a new connection and a record in the store. When thousands of targets
- * go down at once, their whole windows would keep the node busy for many seconds. So a publisher
- * without a recent answer begins with a request or two, and the publishers whose targets gave no
- * answer take turns at a fixed rate. So do those whose probes get an error, apart from the others. */
+ * A request that fails costs a new connection and a record in the store. When thousands of
+ * targets go down at once, their whole windows would keep the node busy for many seconds.
+ * So a publisher without a recent answer begins with a request or two, and the publishers
+ * whose targets gave no answer take turns at a fixed rate. Publishers whose probes get an
+ * error status also take turns, in a separate group. */
 #include "scheduler_internal.h"
 
 enum {
-    /* A target that refuses does so sooner. After this time the rest of the window follows, so that
-     * a slow answer holds up no other message. */
+    /* A refused connection fails within this time. Afterwards the rest of the window is
+     * sent, so that a slow response holds up no other message. */
     REFUSAL_MS = 250,
-    /* While the scheduler is behind, an older answer proves nothing. */
+    /* While the scheduler is behind, only a response within this time shows that the target
+     * is up. */
     RECENT_MS = 1000,
-    /* Each request without an answer takes so long of the time of all publishers ... */
+    /* The gap between the turns of publishers whose requests got no response. */
     FAILURE_MS = 2,
-    /* ... once so much is used up. */
+    /* The allowance for a burst. Turns are delayed only after gaps of this total were used. */
     FAILURES_BURST_MS = 1000,
 };
 

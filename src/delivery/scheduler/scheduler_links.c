@@ -1,9 +1,10 @@
 /* How often idle links beat. A beat costs a connection, and lines are metered, so all links together
  * beat at most one and a half times as often as one alone would.
  *
- * Of the links to a centre one *leads*. The leaders share the beats of one link, so the centre soon
- * misses a site that has died. The others share half as many, and beat at once when their leader has
- * news. Each tells the centre its own interval, which is all that an older centre needs to know. */
+ * Among the links to one centre, one *leads*. All leading links together beat as often as a
+ * single link would, so a centre soon notices that a site has died. The other links
+ * together beat half as often, and at once when their leader has news. Each link tells the
+ * centre its own interval, so this also works with an older centre. */
 #include "scheduler_internal.h"
 
 #include "base/memory.h"
@@ -11,7 +12,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* Another token is another site for the centre. */
+/* Returns a hash that identifies the link's centre. It includes the token, because the
+ * centre takes each token for a separate site. */
 static uint64_t centre_of(const struct publisher_options *options)
 {
     struct slice url = options->target;
@@ -36,7 +38,8 @@ void scheduler_note_link(struct scheduler *scheduler, struct delivery_publisher 
     LIST_INSERT_HEAD(&scheduler->beating, publisher, beating);
 }
 
-/* Of those that the centre hears, the one that would beat most often leads, and then the oldest. */
+/* Returns the link's rank; the lowest leads. Links that the centre does not refuse come
+ * first, then those that would beat most often, and then the oldest. */
 static uint64_t rank_of(const struct delivery_publisher *link)
 {
     return (uint64_t)link->is_refused << 63 |

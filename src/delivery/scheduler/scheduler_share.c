@@ -4,9 +4,9 @@
  * requests. Therefore a publisher whose target did not answer last time, or was never tried, counts
  * as unresponsive until it does.
  *
- * A publisher that must wait stands in the queue for the requests that it waits for. When one is
- * free, it is kept for the first in the queue until that publisher has had its turn, so that no
- * other comes before it. */
+ * A publisher that must wait joins the queue for its kind of request. When room becomes
+ * free, it is reserved for the first publisher in the queue until that one's next step, so
+ * that no other can take it. */
 #include "scheduler_internal.h"
 
 /* ---- What is free ---- */

@@ -13,7 +13,8 @@
 #include "base/bounds.h"
 
 enum {
-    EIGHTH = BOUND_FILLED_TEMPLATES / 8, /* The last one is left for users' tests. */
+    /* The unit of the limits. The last eighth is left for users' tests. */
+    EIGHTH = BOUND_FILLED_TEMPLATES / 8,
     LOANS_BYTES = EIGHTH / 2,
     LITTLE_BYTES = 256 * 1024,
     LOOK_MS = 100,
@@ -29,7 +30,8 @@ static size_t limit_of(const struct delivery_publisher *publisher)
     return publisher->responsive ? 4 * EIGHTH : EIGHTH;
 }
 
-/* A request that is pulled is filled only while its poll is answered. */
+/* Returns whether the publisher has reached its limit of memory. A pull:// target never
+ * has, because its requests are filled only while a poll is answered. */
 static bool is_at_limit(const struct scheduler *scheduler,
                         const struct delivery_publisher *publisher)
 {
@@ -56,7 +58,8 @@ uint64_t scheduler_wait_for_memory(struct scheduler *scheduler,
                                    struct delivery_publisher *publisher, uint64_t now_ms)
 {
     bool waits = is_at_limit(scheduler, publisher) && pipeline_has_ready(publisher->pipeline);
-    /* One that has not used its turn, as under a rate limit, must not block the queue. */
+    /* A publisher that could borrow but has not, as under a rate limit, must not block the
+     * queue. */
     if (waits && publisher->filled_bytes == 0 && !may_borrow(scheduler, publisher))
         fifo_push(&scheduler->waits_for_loan, &publisher->waits_for_loan);
     else
