@@ -7,8 +7,9 @@
 
 #include <stdint.h>
 
-/* Returns as many as fit in half of the disk space that the store has or may take, and in three
- * quarters of its limit. `keys` are stored now, in `bytes`. */
+/* Returns how many keys fit in half of the disk space that the store can use, and in three
+ * quarters of its size limit. `keys` and `bytes` are the number and size of the keys stored
+ * now. */
 uint32_t keys_limit(uint64_t disk_bytes, uint64_t store_bytes_max, uint64_t keys, uint64_t bytes);
 
 #endif

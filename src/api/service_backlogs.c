@@ -1,5 +1,6 @@
-/* The leader's search for old backlogs, of which it gives notice. Once a minute it reads the
- * publishers by the age of their backlogs, a page a second, up to the first that is not old. */
+/* The leader's search for old backlogs, which it reports as operational events. Once a
+ * minute it reads the publishers, oldest backlog first and one page a second. It stops at
+ * the first backlog that is not old. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -46,7 +47,7 @@ static bool take_page(struct service_read *read)
 
 void service_watch_backlogs(struct service *service)
 {
-    /* The difference is also large after the clock was set back. */
+    /* The unsigned difference is also large if the clock was set back. */
     if (service->backlogs.reading || service->shutting_down ||
         clock_wall_ms() - service->backlogs.ended_ms < EVERY_MS ||
         !cluster_status(service->parts.cluster).leading ||

@@ -1,4 +1,4 @@
-/* What has happened: the history, a publisher's failures, points for charts. */
+/* Reads of past events: the history, a publisher's failures, and the points for charts. */
 #include "service_internal.h"
 
 static int run_errors(struct service_read *read, struct view *view, struct error *error)

@@ -1,5 +1,6 @@
-/* The limit of idempotency keys, and the leader's warning that few are left. It counts them only after
- * some were used, because expired ones stay in the store until new ones come. */
+/* The limit of idempotency keys, and the leader's warning that few are left. The leader
+ * counts the keys only after some were used, because expired keys stay in the store until
+ * new ones come. */
 #include "service_internal.h"
 
 #include "base/logger.h"
@@ -44,8 +45,9 @@ void service_key_applied(struct service *service)
     service->keys.used_after = catalog_applied_index(service->parts.catalog);
 }
 
-/* The limit waits for the level too: a leader of an older version would refuse all new keys beside
- * more than its own default. */
+/* Passes the window and the limit of keys to the proposer. Both wait for the feature level,
+ * because a leader of an older version would refuse all new keys if more than its own
+ * default were stored. */
 static void tell_proposer(struct service *service)
 {
     const struct service_parts *parts = &service->parts;
@@ -70,6 +72,7 @@ void service_watch_keys(struct service *service)
     read->then = take_count;
     service->keys.used = false;
     service->keys.reading = true;
-    /* Any commit will do: one for each count would be most of what a quiet node writes. */
+    /* Read the last commit. Forcing a new one for each count would be most of what a quiet
+     * node writes. */
     service_read_behind(read, 0);
 }

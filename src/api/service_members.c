@@ -12,7 +12,7 @@ struct member_change {
     struct service *service;
     uint64_t ticket;
     enum command_type type;
-    uint32_t node_id; /* 0: any, or not known yet. */
+    uint32_t node_id; /* The member's id; 0: any member, or not known yet. */
     char address[MEMBER_ADDRESS_SIZE];
 };
 
@@ -62,10 +62,11 @@ static const char no_target[] = "is invalid: the id of another voter that is up 
 static void on_handed_over(void *context, int code, bool drained)
 {
     struct member_change *change = context;
-    (void)drained; /* Deliveries in doubt are marked when sent again. */
+    (void)drained; /* Messages that were still in flight are flagged when they are sent again. */
     if (code == ERR_NOT_FOUND)
         answer(change, ERR_INVALID, "to", no_target);
-    else if (code == ERR_UNAVAILABLE) /* Clients repeat a 503, and each try holds up publishing. */
+    /* Not 503: clients would repeat it, and each try holds up publishing. */
+    else if (code == ERR_UNAVAILABLE)
         answer(change, ERR_CONFLICT, NULL,
                "the successor did not take over in time: it is down, stopping or behind");
     else if (code == ERR_CANCELLED)
@@ -75,7 +76,7 @@ static void on_handed_over(void *context, int code, bool drained)
         answer(change, code, NULL, NULL);
 }
 
-/* Returns whether there is another voter, with this id unless that is 0. */
+/* Returns whether another voter exists. Unless `to` is 0, it must have that id. */
 static bool has_target(const struct service *service, uint32_t to)
 {
     struct cluster_member members[PEERS_MAX];
@@ -108,7 +109,8 @@ static void on_changed(void *context, const struct error *error)
     answer(context, code, code == ERR_INVALID ? "raft" : NULL, code == 0 ? NULL : error->text);
 }
 
-/* The client repeats its request, and the next leader removes this node. */
+/* Answers a request to remove the leader, once that has stepped down. The client repeats
+ * the request, and the next leader removes this node. */
 static void on_stepped_down(void *context, int code, bool drained)
 {
     struct member_change *change = context;
@@ -152,7 +154,8 @@ static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index
         answer(change, code, NULL, NULL);
 }
 
-/* This comes first, because the log accepts no entries once a transfer has begun. */
+/* Records the change and its author in the log. This comes before the change itself,
+ * because the log accepts no entries once a transfer has begun. */
 static void record(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
 {
     struct proposer *proposer = change->service->parts.proposer;

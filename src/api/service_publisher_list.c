@@ -17,8 +17,9 @@ static int run_list(struct service_read *read, struct view *view, struct error *
     return 0;
 }
 
-/* Lists the publishers that wait for a rate, their own or their target's. The store does not know them, and only a
- * query that tells active from throttled has to. */
+/* Adds to the query the publishers that wait for a rate limit, their own or their target's.
+ * The store does not know which these are. Only a query that tells active from throttled
+ * publishers needs them. */
 static void fill_limited(struct service *service, struct arena *arena,
                          struct publisher_query *query)
 {

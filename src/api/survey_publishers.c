@@ -1,17 +1,20 @@
-/* The troubles of publishers, from their diagnoses. A reader sorts all busy publishers by what the
- * store says. The loop then diagnoses only the first of each kind again, with what delivery knows;
- * the others are only counted. */
+/* The troubles of publishers, from their diagnoses. A reader thread sorts all publishers
+ * with unfinished work by the kind of trouble that the store shows. The loop then diagnoses
+ * the first few of each kind again, with the live state of delivery. The others are only
+ * counted. */
 #include "survey.h"
 
 #include "http/rules/publisher_trouble.h"
 #include "storage/model/pause.h"
 
-/* Dead letters may lie for months. They are a trouble while their publisher has failures. */
+/* Dead letters may be kept for months, so they are a trouble only this long after their
+ * publisher's last failure. */
 enum { FAILED_LATELY_MS = 60 * 60 * 1000 };
 static const enum trouble_kind no_trouble = TROUBLE_KIND_COUNT;
 
-/* A pause or an open circuit that holds nothing back must not hide ambiguous or dead messages. But
- * the centre of an idle link that fails takes its site for silent. */
+/* Diagnoses a publisher. Without a backlog, its pause or open circuit is ignored, so that
+ * these do not hide ambiguous or dead messages. An idle link's open circuit still counts,
+ * because its centre will report the site as silent. */
 static struct diagnosis examine(const struct publisher_view *view,
                                 const struct publisher_activity *activity, uint64_t now_ms)
 {
@@ -47,7 +50,8 @@ static enum trouble_kind kind_of(const struct publisher_view *view,
                : TROUBLE_LATE;
 }
 
-/* The store cannot tell a late publisher from one that catches up, or whose receiver is absent. */
+/* Returns how many publishers of a kind are diagnosed again. More of the late ones are,
+ * because the store cannot tell them from those that catch up or whose receiver is absent. */
 static uint32_t kept_max(enum trouble_kind kind)
 {
     return kind == TROUBLE_LATE ? BOUND_LIST_LIMIT : BOUND_TROUBLES;
@@ -116,7 +120,8 @@ static int read_views(struct survey *survey, struct view *view, struct suspects 
     return rc;
 }
 
-/* Counts a publisher for its host, unless the loop will. */
+/* Counts a publisher for its host, unless it is among those that the loop diagnoses again
+ * and counts then. */
 static void count_unkept(void *context, const struct publisher_view *view)
 {
     struct survey *survey = context;
@@ -179,7 +184,8 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct publ
         .command = troubles_print(list, "%s", diagnosis->command)};
 }
 
-/* A backlog that shrinks is only a note, so it must not hide ambiguous or dead messages. */
+/* Adds the trouble of a publisher's ambiguous or dead messages. A shrinking backlog is only
+ * a note, and must not hide them. */
 static void add_given_up(struct survey *survey, struct publisher_view idle)
 {
     idle.counts.backlog = 0;
@@ -196,7 +202,7 @@ static enum trouble_kind judge(struct survey *survey, const struct publisher_vie
         live ? service_activity(survey->service, view->publisher.id)
              : (struct publisher_activity){.known = false};
     const struct diagnosis diagnosis = examine(view, &activity, survey->now_ms);
-    /* Messages without another cause wait for a leader, which is a trouble of its own. */
+    /* These messages only wait for a leader, and its absence is reported separately. */
     if (diagnosis.cause == CAUSE_QUEUED && !has_leader)
         return no_trouble;
     enum trouble_kind kind = kind_of(view, &diagnosis, survey->now_ms);
@@ -210,8 +216,9 @@ void survey_add_publishers(struct survey *survey, bool live, bool has_leader)
 {
     for (enum trouble_kind kind = 0; kind <= no_trouble; kind++) {
         const struct suspects *suspects = &survey->suspects[kind];
-        /* The others keep their kind if one has confirmed it, or else go with the last one. So each
-         * kind that is counted is also described. */
+        /* The publishers that were only counted keep this kind if one that was diagnosed
+         * again confirms it. Otherwise they get the kind of the last one. So each counted
+         * kind also has a described example. */
         enum trouble_kind others = no_trouble;
         for (uint32_t i = 0; suspects->views != NULL && i < suspects->kept; i++) {
             enum trouble_kind found = judge(survey, &suspects->views[i], live, has_leader);

@@ -1,4 +1,5 @@
-/* The way out of a store that is full of settled messages: a quota for the topic that has the most.
+/* Suggests how to free a store that is full of settled messages: by a quota for the topic
+ * that has the most of them.
  *
  * It is offered only where it removes nothing that anybody waits for. So the topic has
  * WHEN_FULL_FORGET_SETTLED, a publisher, no link and no waiting replay, and the quota is above its
@@ -12,9 +13,10 @@
 
 enum {
     MIB = 1024 * 1024,
-    WANTED_PERCENT = 75,  /* Of the store's space. Above that, `status` warns. */
-    KEPT_SHARE = 4,       /* One part in so many of the settled bytes stays for new messages. */
-    GAIN_PERCENT_MIN = 1, /* A quota that leaves less of the space free is no way out. */
+    /* The share of the store's space to get down to. Above it, `status` warns. */
+    WANTED_PERCENT = 75,
+    KEPT_SHARE = 4, /* The quota keeps a quarter of the settled bytes, as space for new messages. */
+    GAIN_PERCENT_MIN = 1, /* A quota that would leave less of the space free is not offered. */
 };
 
 void survey_prepare_quota(struct survey *survey)
@@ -89,7 +91,7 @@ bool survey_offer_quota(struct survey *survey, struct trouble_entry *entry)
     if (offer->settled_bytes < (packing->block_bytes + packing->saved_bytes) / 3)
         return false;
     uint64_t before = topic->options.max_backlog_bytes;
-    if (before != 0 && before <= offer->mib * MIB) /* It has just been set. */
+    if (before != 0 && before <= offer->mib * MIB) /* The quota has just been set. */
         return false;
     list->quota_topic = arena_copy(list->arena, topic->options.name);
     const char *name = (const char *)list->quota_topic.data;

@@ -1,4 +1,4 @@
-/* Finds out why the stored secrets do not have the first key of --secrets-key-file. */
+/* Finds out why the stored secrets are not encrypted with the first key of --secrets-key-file. */
 #include "survey.h"
 
 #include "storage/model/feature_level.h"

@@ -19,7 +19,7 @@ static bool majority_has(const struct disk_voter *voters, unsigned count, uint64
     return having > count / 2;
 }
 
-/* Returns UINT64_MAX while no majority answers. */
+/* Returns the most space that a majority has left; UINT64_MAX: no majority answers. */
 static uint64_t left_to_majority(const struct disk_voter *voters, unsigned count)
 {
     const struct disk_voter *best = NULL;
@@ -45,7 +45,7 @@ struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, 
 {
     const struct disk_voter *best = NULL;
     const unsigned majority = count / 2 + 1;
-    unsigned able = 0; /* Of the others. */
+    unsigned able = 0; /* The other voters that answer and are not full. */
     bool others_are_full = false;
     bool own_is_full = false;
     uint64_t left = left_to_majority(voters, count);

@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-/* A record that cannot be resealed is tried again after so many ticks. */
+/* The number of ticks after which a record that could not be resealed is tried again. */
 enum { REST_TICKS = 60 };
 
 /* ---- Changes ---- */
@@ -19,7 +19,7 @@ uint64_t sealer_key_id(const struct sealer *sealer)
 const struct seal_key *sealer_key(const struct sealer *sealer)
 {
     const struct seal_key *key = seal_keys_find(sealer->keys, sealer_key_id(sealer));
-    assert(key != NULL || sealer_key_id(sealer) == 0); /* A node that lacks it has stopped. */
+    assert(key != NULL || sealer_key_id(sealer) == 0); /* A node that lacks the key has stopped. */
     return key;
 }
 
@@ -80,7 +80,7 @@ static void choose_key(struct sealer *sealer, const struct sealer_tick *tick)
 
 /* ---- The sweep ---- */
 
-/* The next pass finds what has failed. */
+/* A failed RESEAL needs no retry here, because the next pass finds its record again. */
 static void on_resealed(void *context, uint64_t publisher_id, int code, uint64_t index,
                         const struct command_result *result)
 {
