@@ -2,10 +2,10 @@
  *
  *     MAC . EXPIRES . NAME
  *
- * NAME is that of the token that somebody has signed in with, EXPIRES a time in seconds since 1970,
- * and MAC an HMAC-SHA256 of the cluster's id, the token's digest and both. So no node keeps
- * sessions, and each that knows the token can check them alone. A session ends with its token, and
- * by itself.
+ * NAME is the name of the token that the user has signed in with, and EXPIRES a time in
+ * seconds since 1970. MAC is an HMAC-SHA256 of the cluster's id, the token's digest,
+ * EXPIRES and NAME. So no node stores sessions, and any node that knows the token can check
+ * one. A session ends when it expires, or when its token does.
  *
  * The MAC's key is derived from the cluster secret: neither a token file nor a backup is enough to
  * forge a session. Thread: any. */
@@ -18,15 +18,15 @@
 
 enum {
     SESSION_KEY_SIZE = 32,
-    SESSION_MAC_LENGTH = 43, /* In base64url. */
+    SESSION_MAC_LENGTH = 43, /* The length of the MAC in base64url. */
     SESSION_TEXT_SIZE = SESSION_MAC_LENGTH + 1 + 20 + 1 + BOUND_TOKEN_NAME + 1,
     SESSION_CLUSTER_ID = 16,
 };
 
-/* While one cluster secret replaces another there are two keys. */
+/* The keys for sessions. There are two while one cluster secret replaces another. */
 struct session_keys {
-    uint8_t own[SESSION_KEY_SIZE];  /* Makes sessions. */
-    uint8_t also[SESSION_KEY_SIZE]; /* Is accepted. */
+    uint8_t own[SESSION_KEY_SIZE];  /* The key that signs new sessions. */
+    uint8_t also[SESSION_KEY_SIZE]; /* A second key that is also accepted. */
     bool has_also;
 };
 
@@ -34,7 +34,7 @@ void session_keys_set(struct session_keys *keys, struct slice secret, struct sli
 
 struct session {
     struct slice mac;
-    struct slice text; /* What it is made of: all behind it. */
+    struct slice text; /* The signed part: everything after the MAC. */
     struct slice name;
     uint64_t expires_s;
 };
@@ -43,12 +43,12 @@ struct session {
 void session_write(const struct session_keys *keys, const uint8_t cluster_id[SESSION_CLUSTER_ID],
                    const struct token *token, uint64_t expires_s, char text[SESSION_TEXT_SIZE]);
 
-/* Reads what a client presents, which is not to be believed yet. The session borrows from the text.
- * False: it has another form. */
+/* Parses the text that a client presents, without verifying it. The session borrows from
+ * the text. Returns false if the text is malformed. */
 bool session_read(struct slice text, struct session *ret_session);
 
-/* Returns whether this session was made for the holder of this token, whose name it has. The caller
- * looks at its time. */
+/* Returns whether the session's MAC is valid for this token. The caller finds the token by
+ * the session's name, and checks the expiry. */
 bool session_belongs(const struct session *session, const struct session_keys *keys,
                      const uint8_t cluster_id[SESSION_CLUSTER_ID], const struct token *token);
 

@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 struct data_dir {
-    int lock; /* File descriptor + 1; 0: none. */
+    int lock; /* The lock's file descriptor plus 1; 0: none. */
     char root[PATH_MAX];
     char log[PATH_MAX];
     char store[PATH_MAX];
@@ -31,7 +31,7 @@ struct data_dir {
 /* Creates missing directories (synced) and takes the lock. Errors: ERR_LOCKED (another process has
  * it), ERR_IO, ERR_TOO_LARGE (the path). */
 int data_dir_open(const char *path, struct data_dir *ret_dir, struct error *error);
-/* The same, but ERR_NOT_FOUND unless a node has used the directory. */
+/* Works like data_dir_open(), but returns ERR_NOT_FOUND unless a node has used the directory. */
 int data_dir_open_existing(const char *path, struct data_dir *ret_dir, struct error *error);
 void data_dir_close(struct data_dir *dir);
 
@@ -42,8 +42,8 @@ uint64_t data_dir_state_bytes(const struct data_dir *dir);
 /* Gives the files that root has created in the directory to the directory's owner, who runs the
  * node. Does nothing for other users, or if the directory is not locked. */
 int data_dir_give_to_owner(const struct data_dir *dir, struct error *error);
-/* Between these two, root creates files as the owner, so that a kill leaves none that the node
- * cannot use. */
+/* Between these two calls, root creates files as the directory's owner. So a command that
+ * is killed leaves no files that the node cannot use. */
 void data_dir_begin_as_owner(const struct data_dir *dir);
 void data_dir_end_as_owner(const struct data_dir *dir);
 

@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 struct members_file {
-    uint32_t node_id;           /* 0: the file does not say. */
-    struct address_file others; /* Empty: this node is the only voter. */
+    uint32_t node_id;           /* This node's id; 0: the file does not say. */
+    struct address_file others; /* The other members; empty if this node is the only voter. */
 };
 
 /* Returns false, and an empty *ret, if there is no file that can be read. */

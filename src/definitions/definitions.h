@@ -15,7 +15,7 @@
 
 /* One entry of the file. */
 struct definition {
-    char *key;    /* Identifies the topic or publisher. */
+    char *key;    /* The key that identifies the topic or publisher. */
     json_t *body; /* The request body that creates it. */
     /* Its options as the API would show them, with credentials as ***. */
     json_t *state;
@@ -27,14 +27,17 @@ struct definition {
     char *earlier_key; /* The key of "moved_from", or NULL. */
     /* The files that it refers to, as {"field", "path", "mark", "changed_ms"}, or NULL. */
     json_t *files;
-    char *refusal;  /* Why every node would refuse it, or NULL. */
-    char *name_key; /* Identifies a publisher before `key` does; NULL: it has no name. */
-    /* The key that the name has if the publisher is a customer's; NULL if the entry says whose it is. */
+    char *refusal; /* Why every node would refuse it, or NULL. */
+    /* The key of a publisher's name, which is matched before `key`; NULL: no name. */
+    char *name_key;
+    /* The key of the name within its topic, which applies if the publisher is a customer's.
+     * It is NULL if the entry says whose the publisher is. */
     char *topic_name_key;
     /* match.h sets these for a publisher. They are borrowed from the API's lists, or NULL. */
-    const json_t *shown;   /* The publisher that it means. */
-    const json_t *follows; /* Or one whose deliveries it must not repeat. */
-    /* Without a match: the publisher that has given up this name for none, and that no entry has. */
+    const json_t *shown; /* The existing publisher that the entry means. */
+    /* Without a match: a publisher whose deliveries the new one must not repeat. */
+    const json_t *follows;
+    /* Without a match: a publisher that had this name, now has none, and belongs to no entry. */
     const json_t *predecessor;
 };
 
@@ -43,8 +46,9 @@ struct definitions {
     size_t topic_count;
     struct definition *publishers;
     size_t publisher_count;
-    /* Maps the path of each file that an entry refers to to its mark (credential.h). After a
-     * failure it covers the entries up to the wrong one, because a file may be the cause. */
+    /* Maps the path of each file that an entry refers to to its mark (credential.h). After
+     * a failure it still covers the entries up to the invalid one, because correcting one
+     * of their files may end the failure. */
     json_t *files;
 };
 
@@ -67,7 +71,7 @@ void definition_close(struct definition *definition);
 char *definition_key_topic(const json_t *shown);
 char *definition_key_publisher(const json_t *shown);
 char *definition_key_name(const json_t *shown); /* NULL: the publisher has no name. */
-uint32_t definition_id(const json_t *shown);    /* 0 for NULL. */
+uint32_t definition_id(const json_t *shown);    /* Returns 0 if `shown` is NULL. */
 /* Returns whether a publisher's name is unique only in its topic (storage/model/publisher_name.h). */
 bool definition_is_named_in_topic(const json_t *shown);
 

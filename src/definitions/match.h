@@ -5,8 +5,9 @@
  *     1. its name     2. its topic, type and target     3. moved_from
  *     4. a name that a publisher had before, or a former target of a publisher without a name
  *
- * An entry without a publisher *follows* one that had its name or target, and that is deleted,
- * has another name or belongs to another entry. No I/O. Thread: any. */
+ * An entry that matches no publisher may *follow* one. That is a publisher that had the
+ * entry's name or target, but is deleted, has another name now, or belongs to another
+ * entry. No I/O. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_MATCH_H
 #define POSTOFFICE_DEFINITIONS_MATCH_H
 

@@ -23,13 +23,13 @@ struct reconciler {
     /* `work` is running, and owns `run`, `read`, `list` and `error`. */
     bool working;
     bool leads;
-    bool released;      /* The hold may have ended since the lists were read. */
+    bool released;      /* A restore's hold may have ended since the lists were read. */
     bool held;          /* The last plan left changes out because of a hold. */
     bool needs_check;   /* Something was changed by hand since the lists were read. */
     bool checks;        /* The run is a check. */
     bool retries;       /* The run is a retry. */
     bool lacks_plan;    /* The file could not be planned, so a retry applies all of it. */
-    json_t *refused;    /* Has the keys of the refused changes; NULL: there are none. */
+    json_t *refused;    /* The keys of the refused changes; NULL: there are none. */
     bool restart;       /* Start a new run once no request is in flight. */
     bool failed;        /* The run sends nothing more, and waits for its requests. */
     unsigned in_flight; /* The number of requests in flight. */
@@ -46,7 +46,7 @@ struct reconciler {
     size_t changes;          /* The number of changes that this run has made. */
 };
 
-/* `path` and `server` must live until reconciler_close(). */
+/* Opens the reconciler. `path` and `server` must live until reconciler_close(). */
 void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop, struct http_server *server,
                      const char *path);
 void reconciler_begin(struct reconciler *reconciler);

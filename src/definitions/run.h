@@ -19,8 +19,8 @@ enum {
     /* This many changes are made one at a time. A common error then shows early, and the entries of
      * a small file get their ids in the file's order. */
     DEFINITIONS_SERIAL = 16,
-    /* After that, half as many changes as are done may be in flight, up to this limit. The node is
-     * so spared many handshakes at once. */
+    /* After that, half as many changes as are done may be in flight, up to this limit. This
+     * spares the node many handshakes at once. */
     DEFINITIONS_IN_FLIGHT_MAX = 128,
     DEFINITIONS_REPORTED_MAX = 10, /* The most refusals that are printed or logged. */
     /* The most plans of one run, as long as each makes progress. */

@@ -7,8 +7,9 @@
 
 #include "plan.h"
 
-/* Takes a change with an `entry`, and the response to GET /api/session or NULL. Returns a new object
- * with the member "warnings" of the change's response, if that would have one. */
+/* Returns a new object with the member "warnings" that the response to this change would
+ * have, if any. The change must have an `entry`. `session` is the response to GET
+ * /api/session, or NULL. */
 json_t *warnings_of_change(const struct plan *plan, const struct change *change,
                            const json_t *session);
 

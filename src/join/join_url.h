@@ -1,13 +1,13 @@
-/* join_url.h - finds the members of a cluster by the URL of one's API.
- * Thread: any; it waits for the answer. */
+/* join_url.h - finds the members of a cluster from the URL of one member's API. Thread:
+ * any; it waits for the answer. */
 #ifndef POSTOFFICE_REBUILD_JOIN_URL_H
 #define POSTOFFICE_REBUILD_JOIN_URL_H
 
 #include "src/datadir/address_file.h"
 
 struct join_url {
-    const char *url;            /* NULL: none. */
-    const char *authorities[3]; /* PEM files beside the system's; each may be NULL. */
+    const char *url;            /* The URL of a member's API; NULL: none. */
+    const char *authorities[3]; /* CA files to trust besides the system's; each may be NULL. */
 };
 
 /* Adds the members' cluster addresses. Sends `token` unless the URL has credentials. Errors:

@@ -23,15 +23,15 @@ struct rebuild_parts {
     struct cluster *cluster;
     const struct data_dir *dir;
     uint32_t node_id;
-    uint64_t map_bytes;               /* Of the store. */
+    uint64_t map_bytes;               /* The size of the store's memory map. */
     const struct address_file *known; /* Whom to ask besides the log's members. */
     struct join_url join;
-    const struct session_keys *keys; /* For the API at that URL. */
+    const struct session_keys *keys; /* The keys for a token to the API at `join`. */
     bool rejoin; /* A node that was removed before this start joins again, empty. */
-    /* The node was removed. Returns whether it has given up its state in order to join again:
-     * because that is damaged, or because `rejoin` asks for it. */
+    /* Called when the node was removed. Returns whether it has given up its state in order
+     * to join again, which it does if the state is corrupt or `rejoin` is set. */
     bool (*removed)(void *context, bool rejoin);
-    /* The process has to stop and start again. Called once. */
+    /* Called once, when the process has to restart. */
     void (*restart)(void *context);
     void *context;
 };
@@ -40,13 +40,13 @@ struct rebuild *rebuild_new(const struct rebuild_parts *parts);
 
 struct rebuild_status {
     bool active;        /* This node waits to be admitted, or for a snapshot. */
-    bool refused;       /* The leader does not admit it. */
-    const char *reason; /* Valid for this turn of the loop; may be NULL. */
+    bool refused;       /* The leader does not admit this node. */
+    const char *reason; /* The reason, valid for this turn of the loop; may be NULL. */
     struct state_progress progress;
 };
 struct rebuild_status rebuild_status(const struct rebuild *rebuild);
 
-/* Takes the hint that a member is at this address. If that is new, asks at once. */
+/* Notes that a member may be at this address. If the address is new, asks there at once. */
 void rebuild_hint(struct rebuild *rebuild, const char *address);
 
 /* Interrupts a fetch and waits for its thread. Call it just before cluster_close(). */

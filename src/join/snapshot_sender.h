@@ -3,10 +3,10 @@
  *     snapshot_sender_start() --> thread: opens a view of the store --> loop: encodes the
  *         log's metadata at that index --> thread: streams the view --> loop: joins the thread
  *
- * Each snapshot has its own thread. The log after it is kept meanwhile and, unless it fails, for a
- * while afterwards, because the member needs it next. A slow receiver pins old pages of the store, and is
- * disconnected before the store grows too large by that.
- * Thread: the loop. */
+ * Each snapshot has its own thread. The log entries after the snapshot are kept while it is
+ * sent, and for a while after a success, because the member needs them next. A slow
+ * receiver keeps old pages of the store from being reused, and is disconnected before that
+ * makes the store too large. Thread: the loop. */
 #ifndef POSTOFFICE_REBUILD_SNAPSHOT_SENDER_H
 #define POSTOFFICE_REBUILD_SNAPSHOT_SENDER_H
 
@@ -28,8 +28,8 @@ struct snapshot_sender_parts {
 
 struct snapshot_sender *snapshot_sender_new(const struct snapshot_sender_parts *parts);
 
-/* Sends the store as of entry `index` or later. The store's writer must have been given that entry.
- * Takes the wire. */
+/* Sends the store as of entry `index` or later. The store's writer must have been given
+ * that entry. Takes ownership of `wire`. */
 void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id, struct wire *wire,
                            uint64_t index);
 

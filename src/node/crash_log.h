@@ -14,9 +14,10 @@
 /* Installs signal handlers, except for signals that already have one, for example of a
  * sanitizer. */
 void crash_log_setup(void);
-/* Call it before other threads start. The default is text. */
+/* Sets the format of the crash line; the default is text. Call it before other threads start. */
 void crash_log_set_format(enum logger_format format);
-/* Names an empty file that a crash leaves for the next start. The path is borrowed for good. */
+/* Sets the path of an empty file that a crash leaves for the next start. The path must stay
+ * valid for the life of the process. */
 void crash_log_set_note(const char *path);
 /* Creates that file. A signal handler may call it. */
 void crash_log_leave_note(void);

@@ -16,7 +16,8 @@ struct descriptors {
 /* Raises the soft limit to the hard one. Errors: ERR_INVALID if that is too low for a node. */
 int descriptors_divide(const struct settings *settings, struct descriptors *ret_descriptors,
                        struct error *error);
-/* Returns how many descriptors clients get, and targets too: their half, and at most `most`. */
+/* Returns how many descriptors the clients get, and likewise the targets: one half each,
+ * but at most `most`. */
 uint32_t descriptors_share(const struct descriptors *descriptors, uint32_t most);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-/* Call it once, before other threads start. */
+/* Reads the list of loaded files. Call it once, before other threads start. */
 void loaded_files_read(void);
 /* Returns the name of the file that has this address, or NULL. The program is always `postoffice`.
  * The offset is the address that the file's symbols use. */

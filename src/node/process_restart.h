@@ -10,7 +10,7 @@ void process_save_arguments(int argc, char **argv);
 /* Replaces the handlers of the stop and reload signals, so that they stay pending for the restarted
  * process. */
 void process_hold_signals(void);
-/* Returns only if that fails. */
+/* Restarts the process. Returns only if that fails. */
 void process_restart(void);
 /* Returns whether process_restart() has started this process. */
 bool process_was_restarted(void);

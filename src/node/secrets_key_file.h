@@ -4,7 +4,7 @@
 
 #include "storage/model/seal_keys.h"
 
-/* The caller wipes *ret. Thread: any; blocks on the disk. */
+/* Reads the file's keys. The caller must wipe *ret. Thread: any; it blocks on the disk. */
 int secrets_key_file_read(const char *path, struct seal_file *ret, struct error *error);
 
 /* Adds the file's keys and logs their ids. Warns if it lacks the cluster's key. Thread: the loop. */

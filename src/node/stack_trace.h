@@ -17,7 +17,7 @@ struct stack_trace {
 
 /* Loads the unwinder, which allocates and so must not happen in a handler. */
 void stack_trace_setup(void);
-/* Takes the arguments of the handler, which must have SA_NODEFER. */
+/* Reads the trace. Pass the arguments of the signal handler, which must have SA_NODEFER. */
 void stack_trace_read(struct stack_trace *trace, const siginfo_t *info, ucontext_t *context);
 /* A corrupt stack can crash the unwinder, so the handler calls this first. If this thread is in
  * stack_trace_read(), it jumps back there, and the trace has the frames found so far. */

@@ -1,6 +1,6 @@
-/* target_proxy_setting.h - the proxy for deliveries as --target-proxy, --target-proxy-file and
- * --target-no-proxy name it. Its password is shown nowhere. Thread: any, unless a function says
- * otherwise. */
+/* target_proxy_setting.h - reads the proxy for deliveries from --target-proxy,
+ * --target-proxy-file and --target-no-proxy. Its password is shown nowhere. Thread: any,
+ * unless a function says otherwise. */
 #ifndef POSTOFFICE_TARGET_PROXY_SETTING_H
 #define POSTOFFICE_TARGET_PROXY_SETTING_H
 

@@ -20,39 +20,40 @@
 
 enum {
     ORIGIN_POLL_MS = 30 * 1000,
-    ORIGIN_POLL_MS_MAX = 300 * 1000, /* After failures. */
-    /* Entries that a host lists without ?limit. */
+    ORIGIN_POLL_MS_MAX = 300 * 1000, /* The longest wait between polls after failures. */
+    /* The number of entries that a host lists without ?limit. */
     ORIGIN_LIST_DEFAULT = 100,
     ORIGIN_LIST_MAX = 100 * 1000,
     ORIGIN_ERROR_SIZE = 400,
 };
 
 enum origin_action {
-    ORIGIN_LIST,    /* GET `url` into `answer`; then origin_listed(). */
-    ORIGIN_READ,    /* Read the keys of `key`; then origin_known(). */
-    ORIGIN_PUBLISH, /* Publish the messages of `entry` that are neither
-                     * `published` nor have a `problem`, and set one of both;
-                     * then origin_published(). */
-    ORIGIN_DELETE,  /* DELETE `url`; then origin_deleted(). */
-    ORIGIN_FORGET,  /* Propose `forget`; then origin_continue(). */
-    ORIGIN_YIELD,   /* Yield to the loop; then origin_continue(). */
-    ORIGIN_WAIT,    /* Call origin_poll() at `next_poll_ms`. */
+    ORIGIN_LIST, /* GET `url` into `answer`; then origin_listed(). */
+    ORIGIN_READ, /* Read the keys of `key`; then origin_known(). */
+    /* Publish each message of `entry` that has neither `published` nor a `problem`, and set
+     * one of the two; then origin_published(). */
+    ORIGIN_PUBLISH,
+    ORIGIN_DELETE, /* DELETE `url`; then origin_deleted(). */
+    ORIGIN_FORGET, /* Propose `forget`; then origin_continue(). */
+    ORIGIN_YIELD,  /* Yield to the loop; then origin_continue(). */
+    ORIGIN_WAIT,   /* Call origin_poll() at `next_poll_ms`. */
 };
 
 struct origin {
     /* Set by origin_open(). */
-    struct slice host; /* URL of the list. */
-    uint8_t key[8];    /* Identifies the host. */
+    /* The URL at which the origin host lists the messages that it could not publish. */
+    struct slice host;
+    uint8_t key[8]; /* The key that identifies the host. */
     size_t message_bytes_max;
 
-    /* Status. */
+    /* The status for users. */
     uint64_t next_poll_ms;
     uint32_t failures;                  /* Polls that failed in a row. */
     uint32_t waiting;                   /* Entries that stayed at the host. */
     uint64_t recovered;                 /* Messages published. */
-    char last_error[ORIGIN_ERROR_SIZE]; /* Of the last poll; empty: none. */
+    char last_error[ORIGIN_ERROR_SIZE]; /* The error of the last poll; empty: none. */
 
-    /* For the actions. */
+    /* The arguments and results of the actions. */
     struct encoder url;
     struct encoder answer;
     struct origin_entry entry;
@@ -60,18 +61,19 @@ struct origin {
 
     /* The rest is private. */
     uint64_t began_ms;
-    uint32_t limit;      /* Entries to ask for; 0: the host's default. */
+    uint32_t limit;      /* How many entries to ask for; 0: the host's default. */
     uint32_t ceiling;    /* A limit that was too large for the host; 0: none is known. */
-    uint64_t ceiling_ms; /* When that was found. */
+    uint64_t ceiling_ms; /* When `ceiling` was found. */
     struct origin_list list;
-    struct arena arena; /* For the current entry. */
-    struct arena keys;  /* For the current poll. */
+    struct arena arena; /* The memory for the current entry. */
+    struct arena keys;  /* The memory for the current poll. */
     struct recovered_key *known;
     uint32_t known_count;
     bool *listed; /* Whether the host still lists known[i]. */
     struct encoder gone;
     size_t gone_at;
-    /* Hashes of the ids that the host has called deleted: in the last poll, and in this one. */
+    /* The hashes of the ids whose deletion the host has confirmed, in the last poll and in
+     * this one. They reveal a host that ignores DELETE. */
     struct encoder claimed;
     struct encoder claiming;
     bool is_new; /* The entry had messages to publish. */
@@ -82,16 +84,19 @@ struct origin {
     char error[ORIGIN_ERROR_SIZE];
 };
 
-/* `host` is borrowed. `place` is its normalised form, which identifies it. */
+/* Opens the state for one host. `host` is borrowed. `place` is its normalised form, which
+ * identifies it. */
 void origin_open(struct origin *origin, struct slice host, struct slice place,
                  size_t message_bytes_max);
 void origin_close(struct origin *origin);
 
 enum origin_action origin_poll(struct origin *origin, uint64_t now_ms);
-/* `is_long`: the answer was longer than the caller reads, and `answer` is its beginning. */
+/* Takes the host's list. `is_long` says that it was longer than the caller reads, so
+ * `answer` has only its beginning. */
 enum origin_action origin_listed(struct origin *origin, const struct attempt *attempt, bool is_long,
                                  uint64_t now_ms);
-/* `known` is in ascending order, and copied. */
+/* Takes the keys of the messages that were published before. `known` is in ascending order,
+ * and is copied. */
 enum origin_action origin_known(struct origin *origin, const struct recovered_key *known,
                                 uint32_t count, uint64_t now_ms);
 enum origin_action origin_published(struct origin *origin, uint64_t now_ms);

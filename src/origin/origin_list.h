@@ -23,7 +23,7 @@ struct origin_message {
 };
 
 struct origin_entry {
-    struct slice id;     /* As a part of a URL's path. */
+    struct slice id;     /* The entry's id, encoded for a URL's path. */
     const char *problem; /* Why it cannot be read, or NULL. */
     struct origin_message *messages;
     uint32_t count;
@@ -31,7 +31,7 @@ struct origin_entry {
 
 struct origin_list {
     struct json_scan scan; /* scan.failure says why the list cannot be read. */
-    const uint8_t *origin; /* struct recovered_key's `origin`. */
+    const uint8_t *origin; /* The host's key, as in struct recovered_key. */
     size_t message_bytes_max;
 };
 

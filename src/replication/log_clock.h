@@ -10,10 +10,10 @@
  *         the other voters' clocks agree with it, or
  *         it has stood by its time for some minutes, and they do not disagree
  *
- * What is stamped meanwhile does not age by the leap (storage/model/clock_leaps.h).
- * While nobody led, or the node was off, nobody knows how much time has passed: then a leader's
- * first command may add up to a month, unless the other voters disagree or have yet to report.
- * Thread: plain data; the proposer's. */
+ * The second case is a *hold*. Records that get their time during a hold do not age by the
+ * leap that ends it (storage/model/clock_leaps.h). Nobody knows how much time has passed
+ * while no node led. So a leader's first command may add up to a month, unless the other
+ * voters disagree or have yet to report. Thread: plain data; the proposer's. */
 #ifndef POSTOFFICE_STATE_LOG_CLOCK_H
 #define POSTOFFICE_STATE_LOG_CLOCK_H
 
@@ -21,7 +21,8 @@
 
 enum {
     LOG_CLOCK_STEP_MS = CLOCK_LEAP_MS_MIN,
-    /* The voters' last reports may have been compared with the wall clock before its jump. */
+    /* How long the voters must agree before a hold ends. Their last reports may have been
+     * compared with the wall clock before it jumped. */
     LOG_CLOCK_AGREED_MS = 3000,
     LOG_CLOCK_STANDS_MS = 5 * 60 * 1000,
 };
@@ -35,22 +36,22 @@ enum clock_verdict {
     CLOCK_DISPUTED,
 };
 
-/* Zeroed: the log's clock is not known, and nothing is limited. */
+/* In a zeroed struct the log's clock is not known, and nothing is limited. */
 struct log_clock {
     uint64_t log_ms;   /* The log's clock. */
-    uint64_t since_ms; /* Monotonic time at which it had that value. */
+    uint64_t since_ms; /* The monotonic time at which the log's clock had that value. */
     bool first;        /* This leadership has not proposed a time yet. */
     enum clock_verdict verdict;
-    bool ahead;        /* It is held: the wall clock is too far ahead, with */
-    uint64_t apart_ms; /* this distance to the monotonic one, */
-    uint64_t ahead_ms; /* since this monotonic time. */
+    bool ahead;        /* A hold is on, because the wall clock is too far ahead. */
+    uint64_t apart_ms; /* The wall clock minus the monotonic one, during the hold. */
+    uint64_t ahead_ms; /* The monotonic time since which that difference has been steady. */
 };
 
 /* Notes the log's clock at this monotonic time, unless a later one is known. */
 void log_clock_note(struct log_clock *clock, uint64_t log_ms, uint64_t now_ms);
 
-/* Begins or ends a hold by the wall clock as it is now. Only this ends one: a command may have got
- * its time before the jump. */
+/* Begins or ends a hold; `wall_ms` must be the current time. log_clock_time() never ends a
+ * hold, because a command may have got its time before the jump. */
 void log_clock_watch(struct log_clock *clock, uint64_t wall_ms, uint64_t now_ms);
 
 /* Returns the time for a command that is proposed now, and notes it. */

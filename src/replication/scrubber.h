@@ -9,21 +9,22 @@
 
 struct scrubber;
 
-/* Starts the thread. The store notes the damage that it meets (store_damage()). `errors` were
- * found before. */
+/* Starts the thread. The store notes any corruption that is found (store_damage()).
+ * `errors` is the number of errors that were found earlier. */
 struct scrubber *scrubber_start(struct store *store, uint64_t errors);
 
 struct scrub_figures {
-    uint64_t bytes; /* Read since the start. */
+    uint64_t bytes; /* The bytes read since the start. */
     uint64_t
         errors; /* Bad records found since the start; at least 1 if another read has met damage. */
-    uint64_t completed_ms; /* Wall clock: the end of the last pass; 0: none. */
+    uint64_t completed_ms; /* When the last pass ended, by the wall clock; 0: none has. */
 };
-/* NULL stands for a store that is too damaged to be scrubbed, and has one error. */
+/* Returns the figures. If `scrubber` is NULL, the store is too corrupt to be scrubbed, and
+ * one error is reported. */
 struct scrub_figures scrubber_figures(const struct scrubber *scrubber);
 
-/* Waits for the thread. The store may be closed from then on. NULL is fine. */
+/* Ends the thread, after which the store may be closed. Accepts NULL. */
 void scrubber_stop(struct scrubber *scrubber);
-void scrubber_free(struct scrubber *scrubber); /* Stopped, or NULL. */
+void scrubber_free(struct scrubber *scrubber); /* The scrubber must be stopped, or NULL. */
 
 #endif

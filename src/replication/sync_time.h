@@ -1,8 +1,7 @@
-/* sync_time.h - how long a sync of the log takes lately.
+/* sync_time.h - measures the recent duration of the log's syncs.
  *
- * The mean over the last ten to twenty seconds in which there were any. On an idle node it stays
- * what it was.
- * Thread: any; plain data. */
+ * The result is the mean over the last ten to twenty seconds that had any syncs. On an idle
+ * node it keeps its last value. Thread: any; plain data. */
 #ifndef POSTOFFICE_STATE_SYNC_TIME_H
 #define POSTOFFICE_STATE_SYNC_TIME_H
 
@@ -12,12 +11,12 @@ struct sync_count {
     uint64_t syncs;
     uint64_t us;
 };
-/* Zeroed: none yet. */
+/* A zeroed struct has seen no syncs. */
 struct sync_time {
-    uint64_t began_ms;       /* Of the current window. */
-    struct sync_count begin; /* All there were before it. */
-    struct sync_count now;   /* All there are. */
-    struct sync_count last;  /* In the window before. */
+    uint64_t began_ms;       /* When the current window began. */
+    struct sync_count begin; /* The totals when the current window began. */
+    struct sync_count now;   /* The totals now. */
+    struct sync_count last;  /* The counts of the previous window. */
 };
 
 /* Takes the counts since the start of the node. Call it every second. */

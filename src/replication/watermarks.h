@@ -20,25 +20,25 @@ struct watermarks {
  * address space. */
 uint64_t watermarks_map_bytes(uint64_t store_bytes_max);
 
-/* Halves that size until it fits into the process's address space beside everything else, but not
- * below `store_bytes_max`: processes may be limited (ulimit -v), and some machines have 512 GiB in
- * all. Errors: ERR_NO_MEMORY. */
+/* Halves watermarks_map_bytes() until the map fits into the process's address space, but
+ * not below `store_bytes_max`. That space may be limited by ulimit -v, and some machines
+ * have only 512 GiB. Errors: ERR_NO_MEMORY. */
 int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes, struct error *error);
 
-/* Returns whether the disk and the store's file have `wanted` free bytes. */
+/* Returns whether the disk and the store's file together have `wanted` free bytes. */
 bool watermarks_has_space(const struct store_space *space, uint64_t disk_free_bytes,
                           uint64_t wanted);
 
-/* Returns how much more messages may take of the disk and of the store's file. 0: the disk is full,
- * and watermarks_reason() says so. */
+/* Returns how many more bytes messages may take, on the disk and in the store's file. It is
+ * 0 if the disk is full, which watermarks_reason() then reports. */
 uint64_t watermarks_room(const struct writer_statistics *now, const struct watermarks *limits);
 
 /* Returns why publishing must stop, or NULL while there is space. */
 const char *watermarks_reason(const struct writer_statistics *now, const struct watermarks *limits);
 
-/* Returns why a reader who has kept the store from using old pages again, since its file had
- * `file_bytes`, must end; NULL: it may go on. The file grows by what is kept, which counts as free
- * pages above. */
+/* Returns why a long reader, such as a backup, must end, or NULL if it may go on. Its view
+ * keeps old pages from being reused, so the file grows, although the other functions count
+ * those pages as free. `file_bytes` is the file's size when the reader began. */
 const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t file_bytes,
                                   const struct watermarks *limits);
 
@@ -46,12 +46,13 @@ const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t 
 uint64_t watermarks_used(const struct writer_statistics *now);
 uint64_t watermarks_store_room(const struct writer_statistics *now,
                                const struct watermarks *limits);
-/* Returns the use at which publishing stops, if the store may take `disk_bytes` of a disk. */
+/* Returns the used bytes at which publishing stops, if the store may take `disk_bytes` of a
+ * disk. */
 uint64_t watermarks_capacity(const struct writer_statistics *now, const struct watermarks *limits,
                              uint64_t disk_bytes);
-/* Returns whether the store has used three quarters of its room, or has less of it than a disk's
- * `reserve`. With --retention-min, which keeps it below 85 %, the mark is at nine tenths. The alerts
- * have the same marks. */
+/* Returns whether space is low: three quarters of the store's room are used, or less than
+ * the disk's `reserve` is left. With --retention-min, which keeps the store below 85 %, the
+ * threshold is nine tenths. The alerts use the same thresholds. */
 bool watermarks_is_low(const struct writer_statistics *now, const struct watermarks *limits,
                        uint64_t room, uint64_t reserve);
 

@@ -28,7 +28,7 @@ struct invocation {
     const struct subcommand *root;
     const struct subcommand *command;
     const char *path; /* Such as "postoffice topic create". */
-    /* In the order given. */
+    /* The flags, in the order given. */
     struct invocation_value values[INVOCATION_VALUES_MAX];
     unsigned value_count;
     const char *arguments[INVOCATION_ARGUMENTS_MAX];
@@ -56,8 +56,8 @@ const char *argument_at(const struct invocation *invocation, unsigned index);
  * which means the default. The caller releases it. Exits with a usage error if a value is
  * invalid. */
 json_t *flag_body(const struct invocation *invocation);
-/* Returns an object with the same names, and no values. It reads no file, which may be a pipe that
- * flag_body() has emptied. */
+/* Returns an object with the member names of flag_body(), but without values. It reads no
+ * file, because that may be a pipe which flag_body() has emptied. */
 json_t *flag_names(const struct invocation *invocation);
 /* Appends the given PLACE_QUERY flags to the path, as "?a=b&c=d". */
 void flag_query(const struct invocation *invocation, struct encoder *path);

@@ -18,12 +18,12 @@ struct invocation;
 enum flag_kind {
     FLAG_SWITCH, /* It takes no value. */
     FLAG_TEXT,
-    FLAG_CHOICE,  /* One of `choices`, or else of `value`, separated by |. */
+    FLAG_CHOICE,  /* One of the words in `choices`, or else in `value`; | separates them. */
     FLAG_BOOLEAN, /* true or false. */
     /* A whole number, whose range the node checks. It may have a unit if `value` names one
      * (base/quantity.h). */
     FLAG_NUMBER,
-    FLAG_TIME,       /* A time, which the node checks, or how long ago it was: 1h. */
+    FLAG_TIME,       /* A time, which the node checks, or an age such as 1h. */
     FLAG_ID_OR_TIME, /* Sent as a number if it is one, else like FLAG_TIME. */
     FLAG_PUBLISHER,  /* A publisher's id or name, which is sent as the id. */
     FLAG_JSON,       /* A JSON value. */
@@ -44,8 +44,8 @@ enum flag_place {
 struct flag {
     const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
-    /* The minor version that added it, if it begins like an older flag: an abbreviation means the
-     * oldest flag that it fits. Version 1.1 is 11. */
+    /* The version that added the flag, such as 11 for 1.1. Set it if the name begins like
+     * that of an older flag, because an abbreviation means the oldest flag that it fits. */
     uint8_t since;
     enum flag_kind kind;
     const char *value;   /* The placeholder in --help; NULL for a switch. */
@@ -54,7 +54,7 @@ struct flag {
     enum flag_place place;
     const char *member; /* The name in requests, if it differs. */
     bool required;
-    bool selects;  /* Without it the command acts on all, so an empty value is refused. */
+    bool selects;  /* The flag narrows what the command acts on, so an empty value is refused. */
     bool repeated; /* Every occurrence counts, not only the last. */
     int group;     /* --help puts a blank line between groups. */
     /* If set, this entry stands for the flags of another list. */
@@ -69,8 +69,9 @@ struct subcommand {
     const char *arguments;
     /* The name of the first argument in the API's errors, such as "name". NULL means "id". */
     const char *argument_member;
-    const char *argument_flag; /* The first argument is short for this flag; NULL: it is not. */
-    const struct flag *flags;  /* May be NULL. */
+    /* The flag for which the first argument is a short form; NULL: none. */
+    const char *argument_flag;
+    const struct flag *flags; /* May be NULL. */
     /* Complete command lines, one per line. */
     const char *example;
     /* The command gets the common flags, such as --url and --json. */

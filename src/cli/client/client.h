@@ -49,7 +49,7 @@ enum client_failure {
 /* An answer is valid until the client's next request. */
 struct answer {
     enum client_failure failure;
-    long status;             /* 0 without an answer. */
+    long status;             /* The HTTP status; 0: there was no answer. */
     struct slice body;       /* The bytes as received. */
     const json_t *json;      /* The parsed body; NULL: it is not JSON. */
     const char *error_text;  /* The text for `failure`. */
@@ -60,13 +60,13 @@ struct answer {
 struct client_request {
     const char *method;
     const char *path;
-    struct slice body;           /* May be empty. */
-    const char *type;            /* NULL: application/json. */
+    struct slice body;           /* The request's body, which may be empty. */
+    const char *type;            /* The content type; NULL: application/json. */
     const char *idempotency_key; /* NULL: none. */
     /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object with
      * `data` is a failure, so that it is not mistaken for an empty result. */
     bool any_body;
-    bool is_raw; /* With `any_body`: that of a 200 is not parsed. */
+    bool is_raw; /* With `any_body`: the body of a 200 is not parsed as JSON. */
 };
 
 struct answer client_call(struct client *client, const struct client_request *request);
@@ -103,7 +103,7 @@ void client_report(const struct client *client, const struct invocation *invocat
 
 /* Prints the answer's warnings to standard error, such as fields that an older node ignored. */
 void client_warn(const struct invocation *invocation, const struct answer *answer);
-/* The same with `subject` before each. */
+/* Works like client_warn(), but prints `subject` before each warning. */
 void client_warn_about(const struct invocation *invocation, const char *subject,
                        const struct answer *answer);
 

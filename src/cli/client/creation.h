@@ -8,19 +8,20 @@
 
 struct creation {
     const char *path;         /* The path for the POST. */
-    const char *preview_path; /* A dry run posts there instead; otherwise NULL. */
+    const char *preview_path; /* The path to which a dry run posts instead; otherwise NULL. */
     /* The path of the existing object, or of a list that has it. */
     const char *existing;
     const struct option_table *options;
-    json_t *body;            /* creation_run() frees it. */
+    json_t *body;            /* The request's body, which creation_run() frees. */
     answer_show *show;       /* Prints the new object. */
     answer_show *show_found; /* Prints the object that already existed. */
-    /* Follows the error if the request conflicts with another object; may be NULL. */
+    /* Called after the error was printed, if the request conflicts with another object; may
+     * be NULL. */
     void (*on_conflict)(struct client *client, const struct invocation *invocation,
                         const struct creation *creation);
 };
 
-/* Returns the exit status. */
+/* Creates the object unless an equal one exists, and returns the exit status. */
 int creation_run(const struct invocation *invocation, const struct creation *creation);
 
 #endif

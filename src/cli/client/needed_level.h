@@ -1,4 +1,4 @@
-/* needed_level.h - keeps a new option from a cluster that would ignore it.
+/* needed_level.h - refuses to send a new option to an older cluster, which would ignore it.
  *
  * An older leader creates a topic or publisher without the options that it does not know, and only
  * warns. Without its path_template, for example, a publisher would deliver to the bare target.
@@ -9,13 +9,13 @@
 #include "client.h"
 #include "storage/model/options.h"
 
-/* Returns the option of the highest level among `newest`, which may be NULL, and those that the body
- * sets. Returns NULL if none needs a check. */
+/* Returns the option that needs the highest feature level, among those that the body sets
+ * and `newest`, which may be NULL. Returns NULL if no option needs a check. */
 const struct option_info *needed_level_find(const struct option_table *table, const json_t *body,
                                             const struct option_info *newest);
 /* Returns whether the cluster has the level of that option, and prints an error if not. */
 bool needed_level_check(const struct invocation *invocation, const struct option_info *newest);
-/* Does both for one body. */
+/* Calls needed_level_find() and needed_level_check() for one body. */
 bool needed_level_allows(const struct invocation *invocation, const struct option_table *table,
                          const json_t *body);
 

@@ -1,6 +1,7 @@
 /* outcome.h - prints the result of a command that changes something, and asks for confirmation.
  *
- * A terminal gets a line or three. Scripts get the whole object, one member per line. Thread: main. */
+ * A terminal gets one to three lines. Scripts get the whole object, one member per line.
+ * Thread: main. */
 #ifndef POSTOFFICE_CLI_OUTCOME_H
 #define POSTOFFICE_CLI_OUTCOME_H
 
@@ -11,12 +12,13 @@
 void outcome_print(const json_t *data, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Adds a line below that on a terminal, likewise escaped. */
+/* Prints a further line on a terminal, escaped in the same way. */
 void outcome_hint(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* Appends the values in `data` of the members of `names`: "max_in_flight 64, filter -". */
+/* Appends each member that `names` has, with its value from `data`: "max_in_flight = 64,
+ * filter = -". */
 void outcome_members(const json_t *names, const json_t *data, struct encoder *out);
-/* Does that for the members that this call's flags have set. */
+/* Calls outcome_members() for the members that this call's flags have set. */
 void outcome_changes(const struct invocation *invocation, const json_t *data, struct encoder *out);
 
 /* Returns whether standard input and output are a terminal. */

@@ -4,8 +4,9 @@
 
 #include "src/cli/args/invocation.h"
 
-/* Returns the id, as digits, for an id or a name. A command looks a name up once, so that all its
- * requests mean the same publisher. Exits with an error unless exactly one is meant. */
+/* Returns the id, as digits, for an id or a name. A command looks a name up once, so that
+ * all its requests mean the same publisher. Exits with an error unless exactly one
+ * publisher has the name. */
 const char *publisher_id_of(const struct invocation *invocation, const char *text);
 
 #endif

@@ -9,10 +9,11 @@
 
 /* Returns "25 (crm-orders)", or "25". The text is safe to print, and the caller does not free it. */
 const char *publisher_label(const struct invocation *invocation, long long id);
-/* The same from a response, whose name a follower may not have stored yet. Frees the old label. */
+/* Returns the label of a publisher that a response describes, because a follower may not
+ * have stored its name yet. An earlier label of that publisher becomes invalid. */
 const char *publisher_label_of(const json_t *publisher);
 
-/* These change JSON in place, just before it is printed. */
+/* The following functions change JSON in place, just before it is printed. */
 
 /* Labels the member `publisher`, and the `subject` of an audit entry. Gives each of `deliveries` a
  * `publisher_name`. */

@@ -9,12 +9,13 @@
 int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation);
 
-/* apply_warnings.c. These print to standard error. `change` is NULL for the answer with a list. */
+/* The following functions, in apply_warnings.c, print to standard error. This one prints
+ * the warnings of an answer. `change` is NULL if the request has read a list. */
 void apply_warn_of_answer(const struct invocation *invocation, const struct change *change,
                           const struct answer *answer);
-/* Prints the warnings that the answers would have. */
+/* Prints the warnings that the node would give for the plan's changes. */
 void apply_warn_of_plan(const struct invocation *invocation, const struct plan *plan);
-/* Prints those that only the node knows: that its own definitions file would undo a change. */
+/* Asks the node whether its own definitions file would undo any of the changes, and warns if so. */
 void apply_warn_of_defined(const struct invocation *invocation, const struct plan *plan,
                            struct client_pool *pool);
 /* Previews the entries whose filter or templates are new, and warns of those that select nothing or

@@ -22,7 +22,7 @@ struct progress_meter {
 void progress_meter_show(void *context, struct copy_progress progress);
 void progress_meter_clear(const struct progress_meter *meter);
 
-/* Says on standard error if a complete backup was made of a damaged store. */
+/* Warns on standard error if the backup is complete, but was made of a corrupt store. */
 void backup_warn(const struct copy_loader *loader);
 
 #endif

@@ -1,6 +1,6 @@
-/* forward_channel.h - a connection on which `postoffice forward` sends polls to a node, one at a
- * time. It notes when bytes last moved, since a connection that a network has lost is only silent.
- * Thread: main. */
+/* forward_channel.h - a connection on which `postoffice forward` sends polls to a node, one
+ * at a time. It notes when bytes last moved, because silence is the only sign of a
+ * connection that the network has lost. Thread: main. */
 #ifndef POSTOFFICE_CLI_FORWARD_CHANNEL_H
 #define POSTOFFICE_CLI_FORWARD_CHANNEL_H
 
@@ -10,15 +10,15 @@
 TAILQ_HEAD(forward_jobs, forward_job);
 
 struct forward_channel {
-    /* The user sets these for each poll. */
+    /* The caller sets the next members for each poll. */
     struct encoder body;
-    struct forward_jobs results; /* Those in the body that wait for its answer. */
+    struct forward_jobs results; /* The jobs whose results are in `body`, until it is answered. */
     uint32_t wait_seconds;
     bool tells_reading;
-    bool reconnects; /* The next poll uses none of the connections that were kept. */
-    /* The user reads these. */
+    bool reconnects; /* The next poll opens a new connection. */
+    /* The caller may read the next members. */
     struct client *client;
-    CURL *easy; /* NULL: it is idle. */
+    CURL *easy; /* The poll in flight; NULL: there is none. */
     uint64_t began_ms;
     bool is_answering; /* An answer has begun to arrive. */
     /* Private. */
@@ -29,15 +29,16 @@ struct forward_channel {
 };
 
 void forward_channel_open(struct forward_channel *channel, const struct invocation *invocation);
-/* The multi handle of its last poll must still exist. */
+/* Closes the channel. The multi handle of its last poll must still exist. */
 void forward_channel_close(struct forward_channel *channel);
 
 void forward_channel_begin(struct forward_channel *channel, CURLM *multi, uint64_t now_ms);
-/* Call it after libcurl has worked. */
+/* Notes whether bytes have moved. Call it each time libcurl has run. */
 void forward_channel_watch(struct forward_channel *channel, uint64_t now_ms);
-/* Returns from when on its silence counts: a large body may still be on its way. */
+/* Returns the time from which the connection counts as silent. That is later for a large
+ * body, which may still be on its way. */
 uint64_t forward_channel_silent_ms(const struct forward_channel *channel);
-/* Ends its poll with libcurl's result, or with CURLE_ABORTED_BY_CALLBACK before that. */
+/* Ends the poll with libcurl's result. Pass CURLE_ABORTED_BY_CALLBACK to end it early. */
 struct answer forward_channel_end(struct forward_channel *channel, CURLcode code);
 
 #endif

@@ -14,13 +14,13 @@
 #include "listen_receiver.h"
 #include "src/targets/request/kept_answer.h"
 
-/* Zero-initialised, and used for one request after another. */
+/* A job starts zero-initialised, and is reused for one request after another. */
 struct forward_job {
     TAILQ_ENTRY(forward_job) link;
     /* The request. Its texts are in the arena. */
     struct arena arena;
     struct slice receipt;
-    struct head head; /* For people: it has only the first of the fields. */
+    struct head head; /* The request's head for display, with only the first of `fields`. */
     struct head_field *fields;
     size_t field_count;
     size_t capacity;
@@ -29,34 +29,37 @@ struct forward_job {
     uint64_t timeout_ms;
     uint64_t began_ms;
     uint64_t
-        expires_ms; /* From then on the node may have handed out its copy, and the next ones. */
+        /* The last time to begin the request. Later the node may have given this message,
+         * and those behind it, to another worker. */
+        expires_ms;
     bool may_repeat;
-    bool is_in_doubt; /* It is being repeated, and may have arrived the first time. */
-    /* Its call. */
-    struct forward_service *service; /* NULL: it has made none yet. */
+    bool is_in_doubt; /* The request is being repeated, and may have arrived the first time. */
+    /* The call to the local service. */
+    struct forward_service *service; /* The service that `call` is open for; NULL: none yet. */
     struct http_call call;
     /* The result. */
-    bool is_late; /* There is none: the node's time-out has passed. */
+    bool is_late; /* The node's timeout has passed, so no result is reported. */
     unsigned status;
     struct slice failure; /* Why the service has not answered; empty: it has. */
     uint64_t retry_seconds;
     struct encoder response;
-    struct slice headers; /* Of the response: a text list in `kept`. */
+    struct slice headers; /* The response's headers, as a text list in `kept`. */
     struct kept_answer kept;
 };
 
-/* Reads the next element of a poll's `data`. Returns false if it is no request. */
+/* Reads the next element of a poll's `data`. Returns false if it is not a valid request. */
 bool forward_job_read(struct forward_job *job, struct json_scan *scan,
                       const struct forward_reading *reading, uint64_t now_ms);
-/* Gives it the result of one that has expired. */
+/* Sets the result of a job that has expired before it was sent. */
 void forward_job_give_back(struct forward_job *job);
-/* Returns false if the job has its result already. Otherwise done() will be called, and must call
- * forward_job_end(). */
+/* Begins the request. Returns false if the job has already failed, and has its result.
+ * Otherwise done() will be called, and must call forward_job_end(). */
 bool forward_job_begin(struct forward_job *job, struct forward_service *service,
                        http_call_done done);
-/* For forward_service_open(). */
+/* Returns whether the job's request may still go out. Pass it to forward_service_open(). */
 bool forward_job_allows(void *context, struct http_exchange *exchange);
-/* Returns false if the request goes out again, and done() will be called once more. */
+/* Sets the job's result after its call has ended. Returns false if the request is sent
+ * again instead, and done() will be called once more. */
 bool forward_job_end(struct forward_job *job);
 /* Appends a line for a person. */
 void forward_job_describe(const struct forward_job *job, uint64_t now_ms, bool has_colours,

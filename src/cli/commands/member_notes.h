@@ -6,8 +6,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Takes the data of GET /api/cluster. Prints nothing if all members are healthy. With
- * `only_progress` the problems are left to the list of troubles. */
+/* Prints the notes for the data of GET /api/cluster, or nothing if all members are healthy.
+ * With `only_progress` it leaves the problems to the list of troubles. */
 void member_notes_print(const json_t *cluster, bool only_progress);
 
 #endif

@@ -15,7 +15,8 @@ enum message_use {
  * id stays. Returns false after it has printed why the
  * command cannot go on. */
 bool message_resolve_argument(struct invocation *invocation, enum message_use use);
-/* Replaces each public id in --from and --to, which select messages to change, by a number. */
+/* Replaces each public id in --from and --to by the message's id at this cluster. Returns
+ * false after it has printed why the command cannot go on. */
 bool message_resolve_range(struct invocation *invocation);
 
 #endif

@@ -10,21 +10,23 @@ extern const char list_publishers_command[];
 
 /* Returns /api/publishers/ID followed by `after`, which may be NULL. */
 struct encoder publisher_path(const struct invocation *invocation, const char *after);
-/* Returns the argument, and on a terminal both id and name. */
+/* Returns how to call the publisher in the argument: by id and name on a terminal, and
+ * otherwise as it was given. */
 const char *publisher_argument_label(const struct invocation *invocation);
-/* publisher_host.c. The flag --host, in place of the argument. */
+/* The flag --host, which replaces the argument (publisher_host.c). */
 extern const struct flag host_flag[];
-/* Returns whether --host is given. Exits with a usage error unless either it or the argument is. */
+/* Returns whether --host is given. Exits with a usage error unless exactly one of it and
+ * the argument is given. */
 bool publisher_host_is_given(const struct invocation *invocation);
 /* Returns the publishers of that host as an array, or NULL after it has reported why there are
  * none. */
 json_t *publishers_of_host(const struct invocation *invocation, struct client *client);
 /* Prints a publisher; a callback for client_ask(). */
 void publisher_show(const struct invocation *invocation, const json_t *data);
-/* Two more of them: publisher_preview.c and message_request.c. */
+/* Two more callbacks for client_ask(), in publisher_preview.c and message_request.c. */
 void publisher_show_preview(const struct invocation *invocation, const json_t *data);
 void message_show_request(const struct invocation *invocation, const json_t *data);
-/* Returns a new object with the options that differ from their defaults, but for the target. */
+/* Returns a new object with the options that differ from their defaults, without the target. */
 json_t *publisher_changed_options(const json_t *publisher);
 
 extern const struct subcommand command_publisher_create;

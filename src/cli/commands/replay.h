@@ -17,7 +17,7 @@ extern const struct subcommand command_replay_start;
 /* Prints the result of a dry run. */
 void replay_print_count(const json_t *data, bool discards);
 
-/* The caller continues; this is not an exit status. */
+/* A result which says that the caller continues; it is not an exit status. */
 enum { STATUS_CONTINUE = -1 };
 /* Prints how many messages this call would discard, and asks for confirmation on a terminal.
  * Returns STATUS_CONTINUE, or the exit status if nothing is to be discarded. Limits `body` to the

@@ -4,8 +4,9 @@
 
 #include "src/cli/client/client.h"
 
-/* With `local` the node answers without a leader. Returns false if it gave no list, as before 0.5.0;
- * the publishers whose messages have waited longest are printed then. */
+/* Prints the troubles. With `local`, the node answers even without a leader. Returns false
+ * if the node has no such list, as before 0.5.0. It then prints the publishers whose
+ * messages have waited longest. */
 bool status_print_troubles(const struct invocation *invocation, struct client *client, bool local);
 
 #endif

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Includes the NUL, and leaves room for ":LINE:n". */
+/* The size of a key prefix with its NUL. It leaves room to append ":LINE:n". */
 enum { CHECKPOINT_KEY_SIZE = 224 };
 
 struct checkpoint {

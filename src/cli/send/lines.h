@@ -1,7 +1,7 @@
 /* lines.h - reads lines from a file descriptor, optionally without blocking.
  *
- * A sender can so flush its batch before it waits for a pipe that may stay silent for hours. A line
- * above the limit is reported and skipped. Thread: main. */
+ * This lets a sender flush its batch before it waits for a pipe that may stay silent for
+ * hours. A line above the limit is reported and skipped. Thread: main. */
 #ifndef POSTOFFICE_CLI_LINES_H
 #define POSTOFFICE_CLI_LINES_H
 

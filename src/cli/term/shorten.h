@@ -21,7 +21,7 @@ struct shortening {
 
 struct shortening shorten_choose(const struct encoder *texts, size_t count, size_t stride,
                                  size_t width);
-/* Does that for URLs without a scheme, of which it keeps the hosts first. */
+/* Works like shorten_choose() for URLs without a scheme, and prefers to keep their hosts. */
 struct shortening shorten_choose_target(const struct encoder *texts, size_t count, size_t stride,
                                         size_t width);
 /* Appends the text, shortened if it is wider than `width`. */

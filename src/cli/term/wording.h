@@ -1,8 +1,8 @@
 /* wording.h - puts the node's sentences into the manual's words.
  *
- * JSON and piped output keep their words. Terminals and the web admin replace the phrases that
- * ui/src/words/wording.json lists. That table is closed: word a new sentence well where it is made.
- * Thread: main. */
+ * JSON and piped output keep their words. Terminals and the web admin replace the phrases
+ * that ui/src/words/wording.json lists. Add nothing to that table: give a new sentence the
+ * manual's words where it is made. Thread: main. */
 #ifndef POSTOFFICE_CLI_WORDING_H
 #define POSTOFFICE_CLI_WORDING_H
 
@@ -13,7 +13,8 @@
 /* Appends the text, reworded on a terminal, and not escaped. The text must not hold anything that a
  * user or a target wrote. */
 void wording_add(struct encoder *out, struct slice text);
-/* Rewords a text only if all of it is one phrase, so it may hold what a user wrote. */
+/* Rewords a text only if the whole text is a listed phrase. So it is safe for text that a
+ * user wrote. */
 const char *wording_of(const char *text);
 /* Append the `cause` of a host's trouble, in a few words or as a sentence. They do not escape. */
 void wording_add_cause(struct encoder *out, const char *cause);
