@@ -12,15 +12,15 @@
 
 #include <sys/stat.h>
 
-/* Zeroed at first. */
+/* Zero it first. */
 struct hosts_file {
-    struct encoder text;         /* With a NUL behind each word. */
-    struct hosts_entry *entries; /* By name, and then by line. */
+    struct encoder text;         /* The file's text, with a NUL after each word. */
+    struct hosts_entry *entries; /* The entries, sorted by name and then by line. */
     size_t count;
-    struct stat version; /* Of the file that was read. */
+    struct stat version; /* The status of the file when it was read. */
 };
 
-/* Replaces the entries. A line without a valid address counts for nothing. */
+/* Replaces the entries with those of `text`. A line without a valid address is ignored. */
 void hosts_file_parse(struct hosts_file *hosts, struct slice text);
 
 /* Reads the file if it has changed. Returns false as system_file_read() does. */
@@ -29,6 +29,6 @@ bool hosts_file_refresh(struct hosts_file *hosts, const char *path);
 /* Returns the host's addresses of one family, in the order of their lines. Case does not matter. */
 struct name_addresses hosts_file_find(const struct hosts_file *hosts, const char *host, int family);
 
-void hosts_file_close(struct hosts_file *hosts); /* Empty again, reusable. */
+void hosts_file_close(struct hosts_file *hosts); /* Leaves the struct empty and reusable. */
 
 #endif

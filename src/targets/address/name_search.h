@@ -3,10 +3,10 @@
  * The order is glibc's: the host in each domain of the search list, and the host alone. That comes
  * first if it has at least `ndots` dots, and otherwise last. The first name with addresses wins.
  *
- * A failure for one name does not end the search, because some search domains always fail. But it
- * never takes the search past the name under which the host was last found: a later name may belong
- * to a stranger, as the public domain orders.shop beside the Service of that name.
- * Thread: any. */
+ * A failure for one name does not end the search, because some search domains always fail.
+ * But it never takes the search past the name under which the host was last found: a later
+ * name may belong to a stranger. For example, orders.shop is both a Kubernetes Service and
+ * a public domain. Thread: any. */
 #ifndef POSTOFFICE_TARGETS_NAME_SEARCH_H
 #define POSTOFFICE_TARGETS_NAME_SEARCH_H
 
@@ -22,19 +22,20 @@ enum name_miss {
 };
 
 struct name_search {
-    /* The one to look up. It ends in a dot, or c-ares would also try this machine's own domain. */
+    /* The name to look up now. It ends in a dot, or c-ares would also try this machine's
+     * own domain. */
     char name[NAME_SEARCH_SIZE];
     const struct search_list *list;
     const char *host;
-    int count;       /* Of names. */
-    int position;    /* Of `name`. */
+    int count;       /* The number of names to try. */
+    int position;    /* The position of `name` among them. */
     int plain_at;    /* The position of the host alone. */
-    int found_at;    /* Where it was last found; `count`: nowhere. */
-    bool has_failed; /* So the host's old addresses may still be right. */
+    int found_at;    /* The position where the host was last found, or `count`. */
+    bool has_failed; /* A lookup has failed, so the host's old addresses may still be right. */
 };
 
-/* Stands at the first name. `found_as`: the name under which the host was last found, or NULL.
- * `list` and `host` must outlive the search. */
+/* Begins a search at its first name. `found_as` is the name under which the host was last
+ * found, or NULL. `list` and `host` must outlive the search. */
 void name_search_begin(struct name_search *search, const struct search_list *list, const char *host,
                        const char *found_as);
 

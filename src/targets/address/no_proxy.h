@@ -23,7 +23,7 @@ enum no_proxy_kind {
 
 struct no_proxy_entry {
     enum no_proxy_kind kind;
-    struct slice host; /* Without a dot at either end; borrowed. */
+    struct slice host; /* The host, borrowed, without a dot at either end. */
     struct address_range range;
 };
 

@@ -1,5 +1,5 @@
-/* closings.h - limits how many https connections are closed after failure statuses, because each
- * costs a handshake; without I/O.
+/* closings.h - limits how many https connections are closed after failure statuses, because
+ * each closing costs a new handshake; without I/O.
  *
  * Publishers that keep failing take turns, and together use half of the rate. That leaves the rest
  * to those that fail for the first time. Times are milliseconds that never run back.
@@ -12,9 +12,9 @@
 
 enum { TLS_CLOSINGS_PER_SECOND = 40 };
 
-/* Zeroed at first. Private. */
+/* Zero it first. Its members are private. */
 struct closings {
-    _Atomic uint64_t due_ms;       /* When the closings so far are paid off. */
+    _Atomic uint64_t due_ms; /* When the rate limit will have recovered from the closings so far. */
     _Atomic uint64_t last_turn_ms; /* The latest turn that a publisher has booked. */
 };
 

@@ -1,4 +1,5 @@
-/* The words for a request without an answer: which address was tried, and how far it got. */
+/* The error texts for a request without a response: which address was tried, and how far
+ * the request got. */
 #include "http_exchange_internal.h"
 
 #include "base/clock.h"
@@ -8,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* The arguments may point into the exchange's error. */
+/* Formats a text into the exchange's `error`. The arguments may point into that buffer. */
 __attribute__((format(printf, 2, 3))) static const char *say(struct http_exchange *exchange,
                                                              const char *format, ...)
 {

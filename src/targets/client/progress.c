@@ -1,7 +1,7 @@
 #include "progress.h"
 
 enum {
-    LOOKS = 8, /* In one silence, at least. */
+    LOOKS = 8, /* The least number of looks within one timeout. */
     LOOK_MS_MAX = 1000,
 };
 
@@ -24,7 +24,7 @@ bool progress_is_too_slow(const struct progress *progress)
 
 uint64_t progress_look(struct progress *progress, uint64_t bytes, bool complete, uint64_t now_ms)
 {
-    /* What is complete at the first look has most likely arrived at once. */
+    /* A transfer that is complete at the first look has most likely arrived at once. */
     bool at_once = complete && !progress->looked;
     if (bytes > progress->bytes) {
         progress->bytes = bytes;

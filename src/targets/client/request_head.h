@@ -11,14 +11,14 @@
 
 #include <curl/curl.h>
 
-/* Returns whether the URL goes into a request as it stands, and its path with the query, which may
- * be empty. */
+/* Returns whether the URL can go into a request unchanged. If so, sets *ret_path to its
+ * path and query, which may be empty. */
 bool request_head_takes(struct slice url, struct slice *ret_path);
-/* Returns whether that holds for the URL's host, whatever the path. */
+/* Returns whether the URL's host can go into a request unchanged, whatever the path. */
 bool request_head_takes_host(struct slice url);
 
-/* Writes the head of a request with a body. Of `headers`, which have the form that libcurl wants, "name;" has an
- * empty value, and "name:" stands for none. */
+/* Writes the head of a request with a body. `headers` are in libcurl's form: "name;" has an
+ * empty value, and "name:" leaves the header out. */
 void request_head_write(struct encoder *to, const char *method, const struct endpoint *endpoint,
                         bool secure, struct slice path, const struct curl_slist *headers,
                         size_t body_length);

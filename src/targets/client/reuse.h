@@ -14,14 +14,16 @@
 #include <stdint.h>
 
 enum {
-    /* A target that has answered on a reused connection may break so many in a row. */
+    /* A target that has answered on a reused connection may break this many in a row before
+     * reuse is switched off. */
     REUSE_BREAKS_ALLOWED = 2,
-    /* Less than a connection is kept for `Keep-Alive: timeout=1` (keep_alive.h). */
+    /* How long a probe's connection must stay open. It is less than the idle time for
+     * `Keep-Alive: timeout=1` (keep_alive.h). */
     REUSE_PROBE_MS = 400,
-    REUSE_BACKOFF_MS_MAX = 10 * 60 * 1000, /* Between probes. */
+    REUSE_BACKOFF_MS_MAX = 10 * 60 * 1000, /* The longest time between two probes. */
 };
 
-/* Zeroed: connections are reused. */
+/* A zeroed struct allows reuse. */
 struct reuse {
     bool is_off;
 
@@ -36,9 +38,9 @@ void reuse_answered(struct reuse *reuse);
 void reuse_broke(struct reuse *reuse);
 
 bool reuse_wants_probe(const struct reuse *reuse, uint64_t now_ms);
-/* Returns when to look at the probe's connection. */
+/* Begins a probe, and returns when to check whether its connection is still open. */
 uint64_t reuse_begin_probe(struct reuse *reuse, uint64_t now_ms);
-/* Notes that it was still open then. */
+/* Notes that the probe's connection was still open. */
 void reuse_probe_passed(struct reuse *reuse);
 
 #endif

@@ -4,7 +4,8 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-/* As for other connections, so that a later request survives the same outages. */
+/* When a silent connection is given up. It is the same as for other connections, so that a
+ * later request survives the same outages. */
 enum { GIVE_UP_SECONDS = 300 };
 
 void socket_probe_every(int descriptor, int seconds)

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-/* Sends a keep-alive after each silence of so many seconds. SO_KEEPALIVE must be on. */
+/* Makes the socket send a keep-alive after each `seconds` of silence. SO_KEEPALIVE must be on. */
 void socket_probe_every(int descriptor, int seconds);
 /* Returns false if the last keep-alive has no answer yet, or if the kernel does not tell. */
 bool socket_probe_was_answered(int descriptor);

@@ -5,8 +5,8 @@
 
 static void on_timer(uv_timer_t *timer);
 
-/* Most requests end long before their time-outs, so the timer is set anew only if one is earlier
- * than it. */
+/* Most requests end long before their timeouts, so the timer is restarted only for an
+ * earlier one. */
 static void set_timer(struct timeouts *timeouts)
 {
     uint64_t first_ms = timer_heap_first_ms(&timeouts->heap);
@@ -27,7 +27,7 @@ static void on_timer(uv_timer_t *timer)
         timeouts->expired(due);
         if (clock_us() >= until_us) { /* A thousand requests that began together expire together. */
             timeouts->at_ms = 1;
-            uv_timer_start(timer, on_timer, 1, 0); /* 0 would be this turn. */
+            uv_timer_start(timer, on_timer, 1, 0); /* A delay of 0 would run in this same turn. */
             return;
         }
     }

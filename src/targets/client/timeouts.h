@@ -9,8 +9,9 @@
 #include <uv.h>
 
 struct timeouts {
-    uv_timer_t timer; /* First, for the cast in its callback. The owner closes it. */
-    uint64_t at_ms;   /* When it expires, which may be too early; 0: it is not active. */
+    /* The timer comes first, so that its callback can cast it. The owner closes it. */
+    uv_timer_t timer;
+    uint64_t at_ms; /* When `timer` fires, which may be too early; 0: it is not active. */
     struct timer_heap heap;
     void (*expired)(struct timer *timeout);
 };
