@@ -2,8 +2,12 @@
  *
  * glibc gives each thread its own arena, and no other thread reuses what is free there. If bursts
  * of work come to different threads in turn, the process would keep the sum of all their peaks. So
- * the free pages of all arenas are given back whenever the heap has grown by HEAP_GROWTH_BYTES. A
- * steady load does not make it grow, and so keeps its pages. */
+ * malloc_trim() is called whenever the heap has grown by HEAP_GROWTH_BYTES. A steady load does not
+ * make it grow, and so keeps its pages.
+ *
+ * malloc_trim() gives back the free pages between the blocks of all arenas, but the free space at
+ * the top of the main arena only. Each thread's arena keeps its top, so an idle process may still
+ * hold tens of MiB for each thread that has had a burst. */
 #ifndef POSTOFFICE_BASE_HEAP_H
 #define POSTOFFICE_BASE_HEAP_H
 
