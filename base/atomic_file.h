@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 struct atomic_file {
-    const char *path; /* Borrowed. */
+    const char *path; /* The file's final name, borrowed. */
     char *temporary;  /* The name until the commit; NULL: not open. */
     int fd;
 };
@@ -19,13 +19,13 @@ struct atomic_file {
 /* Creates a file with a random name, which only its owner can read. */
 int atomic_file_open(const char *path, struct atomic_file *ret, struct error *error);
 int atomic_file_write(struct atomic_file *file, struct slice bytes, struct error *error);
-/* Replaces an existing file. */
+/* Syncs the file and gives it its final name. An existing file of that name is replaced. */
 int atomic_file_commit(struct atomic_file *file, struct error *error);
 /* Deletes the file unless it was committed. */
 void atomic_file_close(struct atomic_file *file);
 
-/* All steps at once, for a file that one process owns. Its temporary name is PATH.new, so that
- * crashes leave at most one behind. */
+/* Opens, writes and commits in one call. Only one process may write the file, because the temporary
+ * name is always PATH.new. That way, crashes leave at most one such file behind. */
 int atomic_file_replace(const char *path, mode_t mode, struct slice bytes, struct error *error);
 
 #endif

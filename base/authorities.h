@@ -4,8 +4,9 @@
 
 #include "base/slice.h"
 
-/* Returns when the last certificate of a PEM text expires, since any one may vouch for the target;
- * 0: it has none. It reads only the dates, which is quick enough for lists. */
+/* Returns the latest expiry among the certificates of a PEM text, or 0 if it has none. The latest
+ * counts because any one of them may vouch for the target. Only the dates are parsed, which is fast
+ * enough for lists. */
 uint64_t authorities_expire_ms(struct slice pem);
 
 #endif

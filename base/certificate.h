@@ -10,25 +10,25 @@
 struct ssl_ctx_st;    /* OpenSSL's SSL_CTX */
 struct x509_store_st; /* OpenSSL's X509_STORE */
 
-/* Puts a chain of certificates, the own one first, and its private key into the context; both are
- * PEM, the key without a passphrase. Errors: ERR_INVALID, with the file and what is wrong with
- * it. */
+/* Loads a chain of certificates and its private key into the context. Both files are PEM. The chain
+ * begins with this end's own certificate, and the key has no passphrase. Errors: ERR_INVALID, which
+ * names the file and what is wrong with it. */
 int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const char *key_file,
                     struct error *error);
 
-/* Adds the authorities of a PEM file to the store. Errors: as above. */
+/* Adds the authorities of a PEM file to the store. Errors: as certificate_use(). */
 int certificate_trust(struct x509_store_st *store, const char *file, struct error *error);
 
-/* Returns when the context's own certificate expires, or an authority above it if that is earlier,
- * in seconds since the epoch. NULL: 0. */
+/* Returns when the context's certificate or an authority in its chain expires, whichever is first,
+ * in seconds since the epoch. Returns 0 if `tls` is NULL. */
 uint64_t certificate_expires_s(const struct ssl_ctx_st *tls);
 
-/* Returns the file of this system's authorities: `usual`, which libcurl was built with, or where
- * another distribution has them if that does not exist. */
+/* Returns the path of this system's file of authorities. That is `usual`, the path that libcurl was
+ * built with, if it exists. Otherwise the paths of other distributions are tried. */
 const char *certificate_authorities_file(const char *usual);
 
-/* Sets the words for the first thing that went wrong in OpenSSL, which is the cause, and empties
- * its queue: "DOING FILE: reason". Returns ERR_INVALID. */
+/* Sets the error to "DOING FILE: reason", empties OpenSSL's queue of errors, and returns
+ * ERR_INVALID. The reason is the first error in that queue, which has caused the others. */
 int certificate_error(struct error *error, const char *doing, const char *file);
 
 #endif

@@ -6,8 +6,9 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Skips bytes that need no look, sixteen at a time: all but quotes, backslashes, control bytes and
- * those beyond ASCII, which are negative here. It may stop before the last 15. */
+/* Skips bytes that need no special handling in a string, sixteen at a time. It stops at a quote, a
+ * backslash, a control byte, or a byte beyond ASCII (which is negative as an int8_t). It may also
+ * stop early, when fewer than 16 bytes are left. */
 static inline const uint8_t *json_skip_plain(const uint8_t *at, const uint8_t *end)
 {
     typedef int8_t block __attribute__((vector_size(16)));

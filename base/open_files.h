@@ -1,5 +1,5 @@
-/* open_files.h - how near a descriptor is to the limit of open files. Connections leave the last ones
- * free, since a node stops if its log cannot open a file. Thread: any. */
+/* open_files.h - how near the process is to its limit of open files. Connections must leave the
+ * last descriptors free, since a node stops if its log cannot open a file. Thread: any. */
 #ifndef POSTOFFICE_BASE_OPEN_FILES_H
 #define POSTOFFICE_BASE_OPEN_FILES_H
 

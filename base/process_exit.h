@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Flushes the streams, and skips LeakSanitizer: it would report the callers' memory whenever their
- * pointers happen to be overwritten. */
+/* Flushes the streams and exits. It skips LeakSanitizer, which would report the callers' memory as
+ * leaked whenever their pointers happen to be overwritten. */
 static inline _Noreturn void process_exit(int status)
 {
     fflush(NULL);

@@ -1,8 +1,8 @@
 /* setting_text.h - cleans values from environment files, unit files and manifests.
  *
  * Docker's --env-file keeps quotes, only shells expand `~`, and values made by `echo` end with a
- * line feed. A path that exists exactly as written is left alone: it may hold data. Thread:
- * main. */
+ * line feed. A path that exists exactly as written is left alone: it may hold data.
+ * Thread: main. */
 #ifndef POSTOFFICE_BASE_SETTING_TEXT_H
 #define POSTOFFICE_BASE_SETTING_TEXT_H
 
@@ -17,12 +17,14 @@ const char *setting_text_variable(const char *name, bool path);
 
 #define SETTING_TEXT_HIDDEN "(not shown: it may be a secret, but a file's name is expected)"
 
-/* Returns whether a value that should name a file may be that file's secret content. It does not if
- * the file or its folder exists, or if it looks like a path. Any thread may ask. */
+/* Returns whether a value that should name a file may instead be that file's secret content.
+ * Returns false if the file or its folder exists, or if the value looks like a path. Any thread may
+ * call it. */
 bool setting_text_may_be_secret(const char *path);
-/* Returns the path for a message, or SETTING_TEXT_HIDDEN. */
+/* Returns the path as an error message may show it: SETTING_TEXT_HIDDEN if it may be a secret. */
 const char *setting_text_shown_path(const char *path);
-/* Returns any other value for a message: without a URL's credentials, and "***" for a key. */
+/* Returns a value that is no path as an error message may show it. A URL's credentials become
+ * "***", and so does a whole private key. */
 const char *setting_text_shown(const char *text);
 
 #endif

@@ -3,11 +3,11 @@
 #ifndef POSTOFFICE_BASE_SIMILAR_H
 #define POSTOFFICE_BASE_SIMILAR_H
 
-/* Keeps the candidate that is most like `word`, among those that it is offered. */
+/* A search for the candidate that is most like `word`. Pass each one to similar_offer(). */
 struct similar {
     const char *word;
-    const char *best; /* NULL: none was like it. */
-    unsigned changes; /* Letters to add, drop, exchange or swap. */
+    const char *best; /* The best candidate so far; NULL: none was similar enough. */
+    unsigned changes; /* The edit distance of `best`: the letters to add, drop, replace or swap. */
 };
 
 void similar_offer(struct similar *similar, const char *candidate);

@@ -1,22 +1,24 @@
-/* thread.h - threads beside the loop.
- * Thread: the one that calls. */
+/* thread.h - the priorities and signals of threads other than the loop.
+ * Thread: the caller's. */
 #ifndef POSTOFFICE_BASE_THREAD_H
 #define POSTOFFICE_BASE_THREAD_H
 
-/* Beside one busy thread of the process, these get a tenth and a seventieth of a core. */
+/* Levels of niceness. A thread that shares a core with a busy thread gets about a tenth of it at
+ * THREAD_NICE, and a seventieth at THREAD_NICEST. */
 enum { THREAD_NICE = 10, THREAD_NICEST = 19 };
 
-/* Names the calling thread (15 letters), and adds to the niceness that it has inherited. */
+/* Names the calling thread (at most 15 letters), and lowers its priority by `niceness`. */
 void thread_give_way(const char *name, int niceness);
 
-/* Signals that end the process or have it read files again. */
+/* The signals that stop the process or make it reload its files. */
 enum { PROCESS_SIGNALS = 3 };
 extern const int process_signals[PROCESS_SIGNALS];
 
-/* Leaves these signals to the other threads. Threads that live as long as the process call it: a
- * signal that one of them has taken would be lost when another program is executed. */
+/* Blocks `process_signals` in the calling thread, so that other threads get them. Threads that live
+ * as long as the process must call it. A signal that one of them received would be lost when the
+ * process executes another program. */
 void thread_leave_signals(void);
-/* Takes them again, also those that have come meanwhile. */
+/* Unblocks `process_signals` again. Signals that are pending then arrive. */
 void thread_take_signals(void);
 
 #endif

@@ -12,13 +12,15 @@
 struct ssl_st; /* OpenSSL's SSL */
 
 struct tls_bytes {
-    struct slice input; /* Borrowed; what was read is taken off. */
-    uint8_t *output;    /* Owned; whoever sends it sets the length to 0. */
+    struct slice input; /* The bytes from the socket that OpenSSL has not read yet, borrowed. */
+    /* The bytes for the socket, owned by this struct. Set `output_length` to 0 after sending
+     * them. */
+    uint8_t *output;
     size_t output_length;
     size_t output_capacity;
 };
 
-/* Has this end of a connection read and write there, for as long as it lives. */
+/* Makes `ssl` read from `bytes` and write to it, for as long as `ssl` lives. */
 void tls_bytes_attach(struct tls_bytes *bytes, struct ssl_st *ssl);
 void tls_bytes_close(struct tls_bytes *bytes);
 

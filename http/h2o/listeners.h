@@ -11,15 +11,17 @@
 
 struct listeners {
     uv_loop_t *loop;
-    /* Takes over a non-blocking descriptor. It gets -1 if no descriptor was left; that listener
-     * then pauses until listeners_resume(). */
+    /* Called with the non-blocking descriptor of each new connection, which it takes over. `fd` is
+     * -1 if the process has no descriptor left; that listener then pauses until
+     * listeners_resume(). */
     void (*accepted)(void *context, int fd, struct ip_address peer);
     void *context;
     LIST_HEAD(, listener) all;
 };
 
-/* Listens on HOST:PORT, for a name on all its addresses with one port. It skips addresses that this
- * machine lacks, such as ::1 without IPv6, as long as one is left. Errors name the address. */
+/* Listens on HOST:PORT. If HOST is a name, it listens on all its addresses with the same port.
+ * Addresses that this machine lacks, such as ::1 without IPv6, are skipped as long as one is left.
+ * Errors name the address. */
 int listeners_add(struct listeners *listeners, const char *address, uint16_t *ret_port,
                   struct error *error);
 void listeners_resume(struct listeners *listeners);

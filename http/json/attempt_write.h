@@ -5,14 +5,14 @@
 #include "base/json_write.h"
 #include "storage/model/model.h"
 
-/* Writes the attempt as an object. The signature is masked unless the reader may operate, because
- * with it anybody can repeat the request. */
+/* Writes the attempt as an object. The signature is masked unless the reader's role is subscribe,
+ * operate or admin, because anybody who has it can repeat the request. */
 void attempt_write(struct json_writer *json, const struct attempt *attempt, struct slice target,
                    enum role reader);
 /* Writes the member `headers` from a text list of names and values; null if it is empty. */
 void headers_write(struct json_writer *json, struct slice headers, bool with_signature);
-/* Appends one clause on why it failed: class, status and the start of the response. Appends nothing
- * for an attempt that was never made. */
+/* Appends a clause on why the attempt failed: its class, its status and the start of the response.
+ * Appends nothing for an attempt that was never made. */
 void attempt_describe(struct encoder *out, const struct attempt *attempt);
 /* Writes the object `last_error` of publishers and deliveries. */
 void attempt_write_error(struct json_writer *json, const struct attempt *attempt, uint64_t at_ms);

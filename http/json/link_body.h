@@ -7,15 +7,15 @@
 #include "storage/model/link_mark.h"
 
 struct link_refusal {
-    uint32_t line;    /* From 0. */
-    const char *text; /* It is static. */
+    uint32_t line;    /* The line's number, counted from 0. */
+    const char *text; /* Why the line is refused, as a static text. */
 };
 
 struct link_body {
-    struct link_arrival arrival; /* The valid lines; without topic and site. */
+    struct link_arrival arrival; /* The valid lines. Its `topic` and `site` are not set. */
     struct link_refusal *refusals;
     uint32_t refusal_count;
-    /* Private. */
+    /* The members from here on are private. */
     struct encoder plain;
     struct link_line *lines;
     size_t line_capacity;

@@ -9,9 +9,10 @@
 #include "http/json/body_fields.h"
 #include "storage/model/options.h"
 
-/* Reads the options that the body gives, and returns their set. `fields` must know the table's
- * names. Texts borrow from the body or live in the fields' arena. With `skips_masks`, a secret that
- * is only the mask counts as not given. */
+/* Reads the options in the body into `options`, and returns the set of those that it gives.
+ * `fields` must have been set up with the table's names. Texts borrow from the body, or are in the
+ * arena of `fields`. With `skips_masks`, a secret whose value is just the mask counts as not
+ * given. */
 uint64_t options_read(const struct option_table *table, struct body_fields *fields,
                       bool skips_masks, void *options);
 

@@ -12,10 +12,10 @@
 void rate_write(struct json_writer *json, const char *name, double rate);
 /* Writes the member `diagnosis`, which is null with CAUSE_NONE. */
 void diagnosis_write(struct json_writer *json, const struct diagnosis *diagnosis);
-/* Writes the members of a publisher; with `clear`, also its secret. */
+/* Writes the members of a publisher. With `clear`, its secret is not masked. */
 void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                      bool clear);
-/* Writes only those members that say whether it delivers, and otherwise why not and for how
+/* Writes only the members that say whether the publisher delivers, and if not, why and for how
  * long. */
 void publisher_write_state(struct json_writer *json, const struct backend_result *result,
                            uint32_t index);
@@ -26,8 +26,9 @@ void explanation_write(struct json_writer *json, const struct backend_result *re
                        uint32_t index);
 /* message_write() writes one of the result's messages as an object, in one of these forms. */
 enum message_depth {
-    MESSAGE_WHOLE,  /* It has the payload, and the history and explanation of each delivery. */
-    MESSAGE_LISTED, /* It has a preview, and deliveries without history and explanation. */
+    MESSAGE_WHOLE, /* With the payload, and the history and explanation of each delivery. */
+    /* With a preview, and with deliveries that have neither history nor explanation. */
+    MESSAGE_LISTED,
 };
 void message_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                    enum message_depth depth, enum role reader);

@@ -5,19 +5,22 @@
 
 #include "http/json/option_json.h"
 
-/* Checks the options of an inbox. Returns NULL, or the wrong field and a static text. */
+/* Checks the options of an inbox. Returns NULL, or the invalid field with a static text in
+ * *ret_text. */
 const char *inbox_options_fault(const struct inbox_options *inbox, const char **ret_text);
 
-/* Applies what a request has given to the stored options, and checks the result in the same way.
- * What a new kind of inbox does not use is removed, and a replaced secret holds for
- * SECRET_OVERLAP_MS. Borrows. */
+/* Changes the stored `options` by the set `given` of the options in `request`, and borrows their
+ * texts. If the kind of inbox changes, the options that the new kind does not use are removed. A
+ * replaced secret stays valid for SECRET_OVERLAP_MS. Returns NULL, or the invalid field with a
+ * static text in *ret_text. */
 const char *topic_options_change(struct topic_options *options, const struct topic_options *request,
                                  uint64_t given, uint64_t now_ms, const char **ret_text);
 
 /* Records a change of the inbox's kind, if there is one. Needs FEATURE_LEVEL_NAMED_SENDERS. */
 void inbox_note_kind(struct inbox_options *inbox, const struct inbox_options *stored);
 
-/* Remembers the stored secret if `inbox` has another, or none. Needs FEATURE_LEVEL_SENDERS. */
+/* Records the stored secret as replaced, if `inbox` has another one or none. Needs
+ * FEATURE_LEVEL_SENDERS. */
 void inbox_secret_note_replaced(struct inbox_options *inbox, const struct inbox_options *stored,
                                 struct arena *arena);
 /* Returns whether the topic has had this secret, and has it no longer. */

@@ -1,9 +1,9 @@
-/* entity_tag.h - whether what somebody changes is still what they have read (RFC 9110, section
- * 13.1.1).
+/* entity_tag.h - ETag and If-Match, by which a client makes sure that what it changes is still what
+ * it has read (RFC 9110, section 13.1.1).
  *
- * The tag of a topic or publisher stands for what a PATCH can change, not for its counters. Secrets
- * are not part of it, since a hash of a weak password would give it away; the time of the last
- * change is.
+ * The tag of a topic or publisher covers what a PATCH can change, and not its counters. It leaves
+ * out secrets, since a hash of a weak password would give that away. It includes the time of the
+ * last change instead.
  * Thread: any. */
 #ifndef POSTOFFICE_HTTP_ENTITY_TAG_H
 #define POSTOFFICE_HTTP_ENTITY_TAG_H
@@ -18,13 +18,14 @@ enum { ENTITY_TAG_SIZE = 19 }; /* 16 digits in quotes, and NUL. */
 void entity_tag_topic(const struct topic *topic, char tag[ENTITY_TAG_SIZE]);
 void entity_tag_publisher(const struct publisher *publisher, char tag[ENTITY_TAG_SIZE]);
 
-/* The request's If-Match; empty: it has none. What is no list of tags is a problem. */
+/* Returns the request's If-Match, or an empty slice if it has none. Sets `problem` if the header is
+ * not a list of tags. */
 struct slice entity_tag_condition(const struct request *request, struct problem *problem);
-/* Whether the condition is `*` or names this tag. Weak tags count too, and those with a suffix such
- * as -gzip: proxies that compress answers make them of ours. */
+/* Returns whether the condition is `*` or names this tag. A weak tag, or one with a suffix such as
+ * -gzip, matches too, because proxies that compress answers change our tags in these ways. */
 bool entity_tag_match(struct slice condition, const char *tag);
 
-/* Adds the header to the answer. */
+/* Adds the header ETag to the answer. */
 void entity_tag_send(struct request *request, const char *tag);
 
 #endif

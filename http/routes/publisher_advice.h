@@ -12,20 +12,22 @@
     "a full topic can drop a quiet key's only message, and keep superseded ones of a busy key"
 
 struct advice_context {
-    struct topic_options topic;            /* As the request's author may see it. */
-    const struct event_types *event_types; /* May be NULL. */
+    /* The topic's options, as far as the caller may see them. */
+    struct topic_options topic;
+    const struct event_types *event_types; /* The list of --event-types-file; may be NULL. */
     bool by_customer;
     uint64_t now_ms;
-    struct arena *arena; /* For the texts. */
+    struct arena *arena; /* Holds the texts of the warnings. */
 };
 
-/* Takes the options of a request, of which it has named those in `given`. A request with an error
- * gets no advice. */
+/* Adds warnings about a request's options to `problem`, unless that already has an error. `given`
+ * is the set of options that the request has named. */
 void publisher_advise(const struct publisher_options *options, uint64_t given,
                       const struct advice_context *context, struct problem *problem);
 
-/* Returns what to do if another publisher of the topic has the same target, as static sentences.
- * Returns NULL without a template, because the two would send to the same URL. */
+/* Returns static advice for a publisher whose target another publisher of the topic already has.
+ * Returns NULL if there is no path template, because the two would then really send to the same
+ * URL. */
 const char *publisher_advise_on_taken_target(struct slice path_template);
 
 #endif

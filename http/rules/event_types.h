@@ -19,24 +19,24 @@
 
 struct listed_type {
     struct slice name;
-    struct slice description; /* Empty: none. */
+    struct slice description; /* The type's description; empty: none. */
 };
 
-/* Zeroed: there is no list. */
+/* The listed types. A zeroed struct means that there is no list. */
 struct event_types {
     struct arena arena;
     struct listed_type *all;
     uint32_t count;
-    const char *doubt; /* Why the file is probably misread; NULL: no reason. */
+    const char *doubt; /* Why the file is probably misread; NULL: it looks right. */
     unsigned doubt_line;
 };
 
-/* Leaves *ret_types alone after an error, which names the file and the line. */
+/* Reads the file. After an error, which names the file and the line, *ret_types is unchanged. */
 int event_types_load(const char *path, struct event_types *ret_types, struct error *error);
 void event_types_close(struct event_types *types);
 
-/* Returns a warning about the filter's types and prefixes that match none of the list, or NULL. It
- * follows the word "filter". `types` may be NULL. */
+/* Returns a warning if the filter names types or prefixes that match no listed type, or else NULL.
+ * The warning continues a sentence that begins with "filter". `types` may be NULL. */
 const char *event_types_warning(const struct event_types *types, struct slice filter_text,
                                 struct arena *arena);
 

@@ -1,5 +1,5 @@
-/* host_troubles.h - groups the troubles of publishers by host and cause: one broken service is one
- * trouble for a person, however many topics it takes.
+/* host_troubles.h - groups the troubles of publishers by host and cause. One broken service is then
+ * shown as one trouble, however many publishers send to it.
  * No I/O, no clock. Thread: one at a time. */
 #ifndef POSTOFFICE_HTTP_HOST_TROUBLES_H
 #define POSTOFFICE_HTTP_HOST_TROUBLES_H
@@ -8,11 +8,12 @@
 #include "http/rules/troubles.h"
 
 struct host_troubles {
-    struct trouble_list *list; /* NULL: nothing is counted. */
-    void *tree;                /* Of struct host_trouble. */
+    struct trouble_list *list; /* The list that gets the groups; NULL: nothing is counted. */
+    void *tree;                /* The groups so far, as a search tree of struct host_trouble. */
 };
 
-/* Counts a publisher's trouble; TROUBLE_KIND_COUNT is none. Copies what it needs. */
+/* Adds a publisher's trouble to its group, and copies what it needs. The kind TROUBLE_KIND_COUNT
+ * means that there is no trouble. */
 void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
                          const struct publisher_view *view, const struct diagnosis *diagnosis);
 /* Moves the largest groups to the list, and frees the tree. */

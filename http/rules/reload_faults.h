@@ -5,8 +5,8 @@
 
 #include <stdint.h>
 
-/* Files that are read together count as one. Members report masks with the bit 1 << value, so add
- * new values at the end. */
+/* The files that a node reloads. Files that are read together count as one. Members send each other
+ * masks with the bit 1 << value, so add new values at the end. */
 enum reloaded_file {
     RELOADED_TOKENS,
     RELOADED_SEAL_KEYS,
@@ -22,9 +22,9 @@ enum reloaded_file {
 };
 
 struct reloaded_traits {
-    const char *label; /* The first setting, without dashes. */
-    const char *flags; /* All settings, for a sentence. */
-    uint32_t grace_ms; /* The time for which a refusal is no fault yet. */
+    const char *label; /* The name of the file's first setting, without dashes. */
+    const char *flags; /* The flags of all its settings, for use in a sentence. */
+    uint32_t grace_ms; /* How long the file may fail to load before that counts as a fault. */
 };
 extern const struct reloaded_traits reloaded_traits[RELOADED_FILES];
 
@@ -34,7 +34,7 @@ struct reload_faults {
     uint32_t detached; /* The mask of the files for which file_is_detached() holds. */
 };
 
-/* Returns the mask of the files that have been refused for longer than their grace. */
+/* Returns the mask of the files that have been refused for longer than their `grace_ms`. */
 uint32_t reload_faults_refused(const struct reload_faults *faults, uint64_t now_ms);
 
 #endif

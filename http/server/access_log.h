@@ -1,8 +1,8 @@
 /* access_log.h - the log's lines about requests: who asked for what, from where, and how it ended.
  *
- * A change has one line, on the node that the client has reached. The logger never cuts it, because
- * only a token that may change things can cause one. The same holds for a backup. Refusals and
- * sign-ins are cut when they repeat.
+ * Each change gets one line, on the node that the client has reached. The logger never suppresses
+ * these lines, because only a token that may change things can cause them. The same holds for a
+ * backup. Lines about refusals and sign-ins are suppressed when they repeat.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_ACCESS_LOG_H
 #define POSTOFFICE_HTTP_ACCESS_LOG_H
@@ -10,7 +10,8 @@
 #include "base/logger.h"
 #include "http/server/request.h"
 
-/* `is_gone`: the client has left, and does not get this status. */
+/* Logs how a request has ended. `is_gone` says that the client has left, and does not get the
+ * status. */
 void access_log_answer(struct request *request, int status, bool is_gone);
 void access_log_sign_in(const struct request *request, struct slice who);
 void access_log_backup(const struct request *request);

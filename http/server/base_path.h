@@ -11,7 +11,8 @@
 /* Returns the path of a node's URL without trailing slashes, which is usually empty. The URL may be
  * NULL. The result borrows from it. */
 struct slice base_path_of(const char *url);
-/* Returns a request's path without that of the URL. A path that has a route stays as it is. */
+/* Removes the path of `url` from the front of a request's path, and returns the rest. A path that
+ * already matches a route is returned unchanged. */
 struct slice base_path_remove(const char *url, const struct route *routes, struct slice path);
 
 #endif

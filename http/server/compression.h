@@ -11,8 +11,8 @@
 
 typedef void (*compression_done)(struct request *request, int status, const char *type);
 
-/* Compresses request->answer if that applies. Returns true if send() is called later; `type` must
- * then live as long as the request. */
+/* Compresses request->answer if it qualifies. Returns true if that happens in the background.
+ * send() is then called later, and `type` must live as long as the request. */
 bool compression_begin(struct request *request, int status, const char *type,
                        compression_done send);
 

@@ -13,10 +13,11 @@
 /* Returns whether the text is an origin: a scheme, a host and maybe a port. */
 bool cors_is_origin(const char *text);
 
-/* Returns whether a page of the origin that the header names may make this request. */
+/* Returns whether the page that the header Origin names may make this request. */
 bool cors_admits(const struct request *request);
 
-/* Answers a preflight request. Returns false if this is none, or if it is not allowed. */
+/* Answers a preflight request. Returns false if the request is not a preflight, or is not
+ * allowed. */
 bool cors_preflight(struct request *request);
 
 /* Adds the headers that let the page read the answer. */

@@ -5,8 +5,8 @@
 
 #include "http/server/request.h"
 
-/* These return whether they have answered. The first is for anybody's request, with any method; the
- * second for one whose token or signature is right. */
+/* These answer a check, and return whether the request was one. The first handles requests without
+ * credentials, of any method. The second handles those whose token or signature is right. */
 bool inbox_answer_open_check(struct request *request, const struct inbox_options *inbox);
 bool inbox_answer_signed_check(struct request *request, const struct inbox_options *inbox);
 

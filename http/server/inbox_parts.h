@@ -14,15 +14,19 @@ static inline struct inbox_request inbox_request_of(const struct request *reques
 /* Returns a header's value, or the string or number at a JSON pointer into the body; empty: there
  * is none. */
 struct slice inbox_text_at(struct request *request, struct slice place);
-/* Returns the value of a parameter of a query or form, not decoded; without data if there is none. */
+/* Returns the undecoded value of a parameter in a query or form. Its data is NULL if there is
+ * none. */
 struct slice inbox_parameter(struct slice form, struct slice name);
 
-/* Returns the sender's token; without data if only the header Authorization can have it. */
+/* Returns the token from the inbox's own header or from the query. Its data is NULL if there is
+ * none, which leaves only the header Authorization. */
 struct slice inbox_token(struct request *request, const struct inbox_options *inbox);
-/* Removes tokens from query and headers, so that they stay at this node. The query is then ASCII. */
+/* Removes tokens from the query and the headers, so that they do not leave this node. The query is
+ * ASCII afterwards. */
 void inbox_remove_tokens(struct request *request, const struct inbox_options *inbox);
 
-/* Returns the key by which a repetition of an admitted request is known, or NULL. */
+/* Returns the idempotency key by which a repetition of this admitted request is recognised, or
+ * NULL. */
 const struct idempotency *inbox_key(struct request *request, const struct topic *topic);
 
 #endif

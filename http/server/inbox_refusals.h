@@ -1,8 +1,8 @@
 /* inbox_refusals.h - the last requests that each inbox has refused, in memory only.
  *
  * Refusals of one node with the same status, reason and header names are one entry with a count, so
- * that a sender that repeats its mistake does not push the others out. Each node tells the other
- * members its own news, so that any of them can show all:
+ * that a sender that repeats its mistake does not push the others out. Each node sends its changed
+ * entries, the *news*, to the other members, so that any of them can show all refusals:
  *
  *     news   {topic u32 | node u32 | status u16 | count u64 | last ms u64 | body bytes u64 |
  *             reason | header names}...                           (texts: u32 length, bytes)
@@ -17,16 +17,19 @@
 struct inbox_refusal {
     uint32_t topic_id;
     uint32_t node_id;
-    uint16_t status; /* 200: its id was known, with another body. */
+    /* The answer's status; 200: the webhook was dropped, because it had a known id but another
+     * body. */
+    uint16_t status;
     uint64_t count;
     uint64_t last_ms;
-    uint64_t body_bytes;  /* Of the last one. */
-    struct slice reason;  /* Long texts are cut. */
-    struct slice headers; /* Names, separated by spaces. */
+    uint64_t body_bytes;  /* The size of the last refused body. */
+    struct slice reason;  /* Why the request was refused. A long text is cut. */
+    struct slice headers; /* The names of the request's headers, separated by spaces. */
 };
 
 struct inbox_refusals {
-    TAILQ_HEAD(refused_topics, refused_topic) topics; /* The last one to refuse comes first. */
+    /* The topics with refusals, the most recent first. */
+    TAILQ_HEAD(refused_topics, refused_topic) topics;
     uint32_t topic_count;
 };
 
@@ -38,7 +41,7 @@ void inbox_refusals_add(struct inbox_refusals *refusals, struct inbox_refusal re
 
 /* Appends the entries that inbox_refusals_add() has changed since the last call. */
 void inbox_refusals_take_news(struct inbox_refusals *refusals, struct encoder *out);
-/* Takes in another node's news, as far as they are well-formed, and calls back for each. */
+/* Adds another node's news, and calls added() for each entry. It stops at a malformed entry. */
 void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
                              void (*added)(void *context, const struct inbox_refusal *refusal),
                              void *context);

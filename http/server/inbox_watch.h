@@ -30,7 +30,7 @@
 enum inbox_result {
     INBOX_STORED,
     INBOX_REPEATED,
-    INBOX_UNAUTHORIZED, /* This and the rest are refusals. */
+    INBOX_UNAUTHORIZED, /* This result and those below are refusals. */
     INBOX_TOO_LARGE,
     INBOX_BAD_REQUEST,
     INBOX_UNAVAILABLE,
@@ -39,11 +39,11 @@ enum inbox_result {
 };
 
 enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE, TROUBLE_ID_REUSED };
-/* Returns its name in the API; NULL for none. */
+/* Returns the trouble's name in the API, or NULL for TROUBLE_NONE. */
 const char *inbox_trouble_text(enum inbox_trouble trouble);
 
 struct inbox_watch {
-    struct table inboxes; /* By topic: those that have had a request. */
+    struct table inboxes; /* The inboxes that have had a request, by topic id. */
     /* Returns the topic with this id, or NULL. */
     const struct topic *(*find)(void *context, uint32_t id);
     void *context;
@@ -59,9 +59,10 @@ void inbox_watch_count_keyless(struct inbox_watch *watch, const struct topic *to
 void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms);
 
 void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
-/* Takes in another node's news, as far as they are well-formed. */
+/* Adds the counts in another node's news. It stops at a malformed entry. */
 void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t now_ms);
-/* These news are apart, because older members cannot read them. */
+/* These two exchange the counts of webhooks without a key. They are separate from the other news,
+ * because older members cannot read them. */
 void inbox_watch_take_keyless(struct inbox_watch *watch, struct encoder *out);
 void inbox_watch_add_keyless(struct inbox_watch *watch, struct slice news);
 

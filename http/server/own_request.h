@@ -7,10 +7,10 @@
 #include "http/server/server.h"
 
 struct own_request {
-    const char *caller; /* The audit log shows this name. */
+    const char *caller; /* The name that the audit log shows. */
     const char *method;
-    const char *target; /* It has the path and the query. */
-    struct slice body;  /* It is JSON, or empty. */
+    const char *target; /* The path and the query. */
+    struct slice body;  /* The body: JSON, or empty. */
 };
 
 /* Called exactly once, maybe before own_request_send() returns. The body is borrowed. */

@@ -12,9 +12,10 @@
 /* Finds the session in the request's cookies. */
 bool session_cookie_find(const struct request *request, struct slice *ret_session);
 
-/* Returns whether the cluster has an id yet. */
+/* Returns whether the cluster has an id yet, which the cookie's name needs. */
 bool session_cookie_can_be_set(const struct request *request);
-/* Adds the cookie to the answer. With NULL the browser removes it. */
+/* Adds the cookie to the answer. If `session` is NULL, it tells the browser to remove the
+ * cookie. */
 void session_cookie_set(struct request *request, const char *session);
 
 #endif

@@ -13,27 +13,28 @@
 
 #include <sys/types.h>
 
-/* A zeroed struct begins a request's body. */
+/* The state of a decoder. A zeroed struct is ready for a request's body. */
 struct chunked {
-    size_t left; /* So many bytes of the chunk are still to come. */
+    size_t left; /* The bytes of the current chunk that are still to come. */
     uint8_t state;
-    uint16_t length; /* The line has so many bytes so far. */
-    /* Set it for a response. Lines then need no carriage return, anything may follow a size, and
+    uint16_t length; /* The length of the current line so far. */
+    /* The body is a response's. Lines then need no carriage return, anything may follow a size, and
      * the body ends before its trailers. */
     bool lenient;
 };
 
 enum { CHUNKED_STATE_END = 254, CHUNKED_STATE_BROKEN = 255 };
 
-/* Removes framing from the front of the input, and then data, which it returns. The result is empty
- * if the input is used up, or the state has become one of the two above. */
+/* Skips the framing at the front of the input, and takes and returns the data that follows. The
+ * result is empty if the input is used up, or if the state is now CHUNKED_STATE_END or
+ * CHUNKED_STATE_BROKEN. */
 struct slice chunked_next(struct chunked *chunked, struct slice *input);
 
 enum { CHUNKED_BROKEN = -1, CHUNKED_UNFINISHED = -2 };
 
-/* Decodes newly arrived bytes in place, and sets *length to that of the data among them. Returns
- * how many bytes follow the body, CHUNKED_UNFINISHED if more is to come, or CHUNKED_BROKEN, after
- * which it must not be called again. */
+/* Decodes *length newly arrived bytes in place, and sets *length to the size of the decoded data.
+ * At the body's end, it returns the number of bytes that follow the body. Otherwise it returns
+ * CHUNKED_UNFINISHED, or CHUNKED_BROKEN, after which it must not be called again. */
 ssize_t chunked_decode(struct chunked *chunked, char *bytes, size_t *length);
 
 #endif

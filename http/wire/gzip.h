@@ -6,7 +6,8 @@
 
 #include <stdbool.h>
 
-/* It holds 256 KiB, which take longer to set up than a small answer takes to compress. */
+/* A compressor that can be reused. Setting up its 256 KiB takes longer than compressing a small
+ * answer. */
 struct gzip;
 
 struct gzip *gzip_new(void);       /* Returns NULL if memory is exhausted. */
@@ -15,12 +16,14 @@ void gzip_free(struct gzip *gzip); /* NULL is fine. */
 /* Appends the compressed bytes to *out. Returns false, and leaves *out alone, if that fails. */
 bool gzip_compress(struct gzip *gzip, struct slice plain, struct encoder *out);
 
-/* Does the same once, and takes more time to make a small input smaller. */
+/* Like gzip_compress(), but needs no struct gzip, and spends more time to make a small input
+ * smaller. */
 bool gzip_pack(struct slice plain, struct encoder *out);
 
-/* Returns the size that the compressed bytes claim to have. */
+/* Returns the uncompressed size that the gzip data claims. */
 size_t gzip_unpacked_size(struct slice packed);
-/* Appends what they hold to *out. Returns false unless they are one member of exactly that size. */
+/* Appends the uncompressed bytes to *out. Returns false unless the input is one gzip member of
+ * exactly gzip_unpacked_size() bytes. */
 bool gzip_unpack(struct slice packed, struct encoder *out);
 
 #endif

@@ -22,14 +22,14 @@ enum {
 #define HEAD_TOO_MANY_FIELDS "There are more than 100 header lines."
 
 struct head_field {
-    struct slice name; /* It has the case in which it was sent. */
+    struct slice name; /* The name, in the case in which it was sent. */
     struct slice value;
 };
 
 struct head {
     struct slice method;
     struct slice target;
-    uint64_t body_bytes; /* It is the Content-Length, or 0 for a chunked body. */
+    uint64_t body_bytes; /* The Content-Length, or 0 for a chunked body. */
     bool chunked;
     bool old;       /* The client speaks HTTP/1.0. */
     bool persists;  /* The connection is to stay open. */
@@ -54,8 +54,7 @@ const char *head_refuses(struct slice bytes);
  * the reason in *ret_fault. After an error, *head has what was read until then. */
 int head_read(struct slice bytes, struct head *head, const char **ret_fault);
 
-/* Returns whether a header of this name identifies its sender to one server, and must go no
- * further. */
+/* Returns whether this header is a credential for one server, and so must not be passed on. */
 static inline bool header_is_credential(struct slice name)
 {
     return slice_is_word(name, "authorization") || slice_is_word(name, "proxy-authorization") ||

@@ -14,10 +14,12 @@ struct slice header_list_next(struct slice *list);
 /* Returns whether the list has this element, with or without parameters. */
 bool header_list_has(struct slice list, const char *word);
 
-/* Updates by a Connection header whether the connection stays open. */
+/* Updates *persists, which says whether the connection stays open, from the value of a Connection
+ * header. */
 void header_connection(struct slice list, bool *persists);
 
-/* Removes the digits from the front of the text. Returns false if there are none, or too many. */
+/* Reads a number from the front of the text, and removes it. Returns false if there are no digits,
+ * or too many. */
 bool header_number(struct slice *text, uint64_t *ret_number);
 
 /* Returns whether a client that sent this Accept-Encoding takes gzip. */

@@ -18,7 +18,7 @@
 #include "raft/log/vote.h"
 
 struct cluster_dir {
-    int directory; /* -1: not open, like the next one. */
+    int directory; /* The directory's descriptor. It and `log_directory` are -1 while not open. */
     int log_directory;
     struct vote_file *vote_file;
     struct vote vote;
@@ -36,27 +36,30 @@ void cluster_dir_close(struct cluster_dir *dir);
 /* Returns the node's address among the initial members, or NULL. */
 const char *cluster_listed_address(const struct cluster_options *options, uint32_t node_id);
 
-/* Returns the Raft id under which an empty node joins. Its incarnation comes from the nonce. */
+/* Returns the Raft id under which an empty node joins. The id's incarnation (membership.h) is
+ * derived from the nonce in the vote file. */
 uint64_t cluster_dir_joining_id(const struct cluster_dir *dir);
-/* Gives an empty node a new nonce, and so a new incarnation. A node without a log can afford this
- * write on its loop. Errors: ERR_IO, ERR_NO_SPACE. */
+/* Gives an empty node a new nonce, and so a new Raft id. It waits for the disk, which a node
+ * without a log can afford even on its loop. Errors: ERR_IO, ERR_NO_SPACE. */
 int cluster_dir_renew_nonce(struct cluster_dir *dir, struct error *error);
 
-/* Makes the next start MEMBER_REMOVED. The directory must be closed. */
+/* Records that the node was removed, so that it next starts in MEMBER_REMOVED. The directory must
+ * be closed. */
 int cluster_dir_mark_removed(const char *directory, struct error *error);
 
-/* A snapshot begins with this metadata: the log's id, and the base that the log continues from. */
+/* Encodes the metadata with which a snapshot begins: the log's id, and the base from which the log
+ * continues. */
 void snapshot_meta_encode(struct encoder *out, uint64_t log_id, const struct log_base *base);
-/* `index` is the snapshot's last entry. The configuration is a new buffer. Errors: ERR_CORRUPT,
- * ERR_VERSION, ERR_NO_MEMORY. */
+/* Decodes a snapshot's metadata. `index` is the snapshot's last entry. The configuration in
+ * *ret_base is a new buffer. Errors: ERR_CORRUPT, ERR_VERSION, ERR_NO_MEMORY. */
 int snapshot_meta_decode(struct slice bytes, uint64_t index, uint64_t *ret_log_id,
                          struct log_base *ret_base);
 
 /* The Raft state of a node that starts from a snapshot or a backup. */
 struct cluster_dir_seed {
-    struct vote vote;       /* Its stage is ignored. */
+    struct vote vote;       /* The content of the vote file. Its `stage` is ignored. */
     struct log_base base;   /* The last entry that the store holds. */
-    uint64_t segment_bytes; /* 0: the default. */
+    uint64_t segment_bytes; /* The size of the log's segments; 0: the default. */
 };
 /* Creates the directory with a vote file and an empty log, durably. Its parent must exist.
  * Errors: ERR_IO, ERR_NO_SPACE. */

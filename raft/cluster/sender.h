@@ -17,7 +17,7 @@
 #include "raft/core/replica.h"
 #include "raft/log/log_reader.h"
 
-enum { SENDER_SENDS = 32 }; /* An AppendEntries that waits for its entries to be read. */
+enum { SENDER_SENDS = 32 }; /* The most AppendEntries that can wait for their entries to be read. */
 
 struct sender_send {
     struct raft_append_entries append;
@@ -26,13 +26,14 @@ struct sender_send {
 
 /* A zeroed sender has sent nothing. */
 struct sender {
-    uint64_t raft_id; /* From the configuration; 0: none yet. */
+    uint64_t raft_id; /* The member's Raft id in the configuration; 0: none yet. */
     /* AppendEntries with entries, oldest first. They are sent in order, so a later one waits for
      * the entries of an earlier one. */
     struct sender_send sends[SENDER_SENDS];
     unsigned sends_start;
     unsigned sends_count;
-    uint64_t wanted_index;    /* The entry that the oldest one needs from disk; 0: none. */
+    /* The index of the entry that the oldest of `sends` needs from disk; 0: none. */
+    uint64_t wanted_index;
     struct log_read *fetched; /* Entries read from disk; may be NULL. */
     /* Entries up to sent_index were sent; `lost` says that one may not have arrived. progress_ms is
      * when the match index last rose, or the first outstanding entry was sent. */
@@ -40,15 +41,17 @@ struct sender {
     uint64_t match_index;
     uint64_t progress_ms;
     bool lost;
-    /* The entries after queued_after up to queued_index were handed to the current connection, one
-     * after the other, in queued_term; 0: none. They count as in transit until transit_until_ms. */
+    /* The entries that were handed to the current connection without a gap: those after
+     * queued_after, up to queued_index. That happened in queued_term; 0: there are none. They count
+     * as in transit until transit_until_ms. */
     uint64_t queued_term;
     uint64_t queued_after;
     uint64_t queued_index;
     uint64_t transit_until_ms;
-    unsigned breaks; /* Connections that broke under entries since the match index last rose. */
+    /* How many connections have broken with entries in transit since the match index last rose. */
+    unsigned breaks;
     uint64_t last_send_ms;
-    bool too_far; /* It lacks entries that are gone from the log, or unreadable. */
+    bool too_far; /* The member needs entries that are gone from the log, or are unreadable. */
 };
 
 /* What a sender reads, and where it sends. */
@@ -56,7 +59,8 @@ struct sender_context {
     const struct replica *replica;
     uint32_t heartbeat_ms;
     uint32_t election_timeout_ms;
-    /* The entries are borrowed. After an error, this frame and earlier ones may be lost. */
+    /* Sends a frame, whose entries are borrowed. After an error, this frame and earlier ones may be
+     * lost. */
     int (*send)(void *context, const struct frame *frame);
     /* Returns whether frames that send() took have yet to reach the member. May be NULL. */
     bool (*in_transit)(void *context);
@@ -65,14 +69,15 @@ struct sender_context {
 
 void sender_close(struct sender *sender);
 
-/* Takes the core's AppendEntries or InstallSnapshot. For the latter the member must fetch a
- * snapshot (join.h); until then a heartbeat that matches every log keeps it from starting an
- * election. */
+/* Handles an AppendEntries or InstallSnapshot from the core. InstallSnapshot is not sent: the
+ * member must fetch a snapshot itself (join.h). Until then it gets heartbeats that match every log,
+ * which keep it from starting an election. */
 void sender_send(struct sender *sender, const struct sender_context *context,
                  const struct raft_message *message, const struct frame_stamp *stamp);
 /* Reports that entries could not be sent. */
 void sender_lost(struct sender *sender);
-/* Reports that the connection has broken, so that those which were sent may be lost, too. */
+/* Reports that the connection has broken, so that entries which were already sent may be lost
+ * too. */
 void sender_broken(struct sender *sender);
 /* Returns whether connection after connection breaks as soon as it carries entries. */
 bool sender_is_blocked(const struct sender *sender);
@@ -82,7 +87,7 @@ bool sender_is_blocked(const struct sender *sender);
  * a snapshot. */
 bool sender_take_read(struct sender *sender, const struct sender_context *context,
                       struct log_read *read);
-/* Drops what was read ahead and will not be sent. */
+/* Frees the entries that were read ahead but will not be sent. */
 void sender_drop_read(struct sender *sender, const struct replica *replica);
 
 #endif

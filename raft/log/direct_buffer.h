@@ -13,15 +13,15 @@
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 struct direct_buffer {
-    uint8_t *data; /* Aligned for O_DIRECT. */
+    uint8_t *data; /* The memory, aligned for O_DIRECT. */
     void *mapping;
     size_t mapped_bytes;
 };
 
-/* The first `small_bytes`, a multiple of SEGMENT_BLOCK, are in ordinary pages: small writes then
- * take no huge page. Returns false if there is no memory. */
+/* Allocates the buffer. Its first `small_bytes`, a multiple of SEGMENT_BLOCK, are in ordinary
+ * pages, so that small writes use no huge page. Returns false if there is no memory. */
 bool direct_buffer_open(struct direct_buffer *buffer, size_t bytes, size_t small_bytes);
-/* Also takes a struct of zeros, which was never opened. */
+/* Frees the buffer. A zeroed struct that was never opened is fine. */
 void direct_buffer_close(struct direct_buffer *buffer);
 
 #endif

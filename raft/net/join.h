@@ -7,7 +7,8 @@
  *        | <------- after JOIN_SNAPSHOT: the snapshot       |
  *
  * member_state.h says when a node asks. Request and answer are frames (FRAME_REQUEST, FRAME_ANSWER)
- * on a connection of their own. The numbers of both enums are sent.
+ * on a connection of their own. The values of both enums go over the network, so they must not
+ * change.
  * Thread: any; join_ask() blocks. */
 #ifndef POSTOFFICE_RAFT_JOIN_H
 #define POSTOFFICE_RAFT_JOIN_H
@@ -22,33 +23,36 @@ enum {
     JOIN_TEXT_SIZE = 256,
 };
 
-/* Nodes of all versions recognise these texts of JOIN_RETRY: the whole answer of a node without a
- * log, and the beginning of the answer of a member that cannot get a majority. */
+/* Texts of JOIN_RETRY that nodes of all versions recognise. The first is the whole answer of a node
+ * without a log. The second begins the answer of a member that cannot get a majority. */
 #define JOIN_TEXT_NO_LOG "this cluster has yet to begin"
 #define JOIN_TEXT_MAJORITY_LOST "a majority has lost its data"
 
 enum join_request_type {
     JOIN_ADMIT = 1, /* The node wants to become a member, or to stay one. */
-    JOIN_INVITE,    /* A leader gives a hint: "ask at my address". */
+    JOIN_INVITE,    /* A leader invites the receiver to ask at the leader's address. */
     JOIN_PROBE,     /* A bootstrapping node asks whether the cluster exists already. */
 };
 
 struct join_request {
     enum join_request_type type;
     uint64_t raft_id;
-    bool empty;          /* The node has neither log nor store. */
-    bool damaged;        /* It asks to be removed. Older versions answer JOIN_ACCEPTED. */
-    uint64_t last_index; /* Of its log. */
-    char address[MEMBER_ADDRESS_SIZE]; /* Where members dial it. */
+    bool empty; /* The node has neither log nor store. */
+    /* The node's state is damaged, so it asks to be removed. Older versions answer
+     * JOIN_ACCEPTED. */
+    bool damaged;
+    uint64_t last_index;               /* The last index of the node's log. */
+    char address[MEMBER_ADDRESS_SIZE]; /* The address at which members can dial the node. */
 };
 
 enum join_verdict {
     JOIN_SNAPSHOT = 1, /* A snapshot follows (storage/copy/copy.h). */
-    JOIN_ACCEPTED,     /* The node is a member and can catch up. To a probe: it may join. */
-    JOIN_RETRY,        /* The text says what the node has to wait for. */
-    JOIN_REDIRECT,     /* The text is the leader's address. */
-    JOIN_REMOVED,      /* This Raft id is no longer a member. */
-    JOIN_REFUSED,      /* An operator has to act; the text says why. */
+    /* The node is a member and can catch up. In answer to JOIN_PROBE: the node may join. */
+    JOIN_ACCEPTED,
+    JOIN_RETRY,    /* The text says what the node has to wait for. */
+    JOIN_REDIRECT, /* The text is the leader's address. */
+    JOIN_REMOVED,  /* This Raft id is no longer a member. */
+    JOIN_REFUSED,  /* An operator has to act; the text says why. */
 };
 
 struct join_answer {
@@ -58,11 +62,12 @@ struct join_answer {
 
 /* What the asking node needs for the handshake. */
 struct join_client {
-    struct handshake_key key;                 /* Length 0: there is no secret. */
-    uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]; /* Zero: any. */
+    /* The key for the handshake; length 0: there is no secret. */
+    struct handshake_key key;
+    uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]; /* The expected cluster; all zeros: any. */
     uint8_t level;                            /* Feature level of this program. */
     enum secure_mode tls;
-    struct ssl_ctx_st *credentials; /* Borrowed. */
+    struct ssl_ctx_st *credentials; /* The TLS certificate and authorities, borrowed. */
 };
 
 void join_request_encode(struct encoder *out, const struct join_request *request);

@@ -26,26 +26,28 @@ enum {
 
 /* The steps in which a running cluster begins to use TLS. */
 enum secure_mode {
-    SECURE_OFF,     /* No certificate: plain, both ways. */
-    SECURE_ALLOW,   /* Dials plain, accepts both. */
-    SECURE_PREFER,  /* Dials with TLS, plain where that fails. */
-    SECURE_REQUIRE, /* TLS only, both ways. */
+    SECURE_OFF,     /* The node has no certificate, and neither dials nor accepts TLS. */
+    SECURE_ALLOW,   /* The node dials without TLS, and accepts both kinds. */
+    SECURE_PREFER,  /* The node dials with TLS, and without it if that fails. */
+    SECURE_REQUIRE, /* The node dials and accepts only TLS. */
 };
 
 /* ---- Credentials ---- */
 
 struct secure_files {
-    const char *certificate; /* With its intermediates. All three are PEM files. */
+    /* The node's certificate with its intermediates. All three files are PEM. */
+    const char *certificate;
     const char *key;
-    const char *authorities; /* They sign the members' certificates. */
+    const char *authorities; /* The authorities that sign the members' certificates. */
 };
 
-/* Blocks on the disk. Errors: ERR_INVALID, with the file and what is wrong. */
+/* Loads the credentials from their files, and blocks meanwhile. Errors: ERR_INVALID, with the file
+ * and what is wrong. */
 int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret, struct error *error);
 struct ssl_ctx_st *secure_share(struct ssl_ctx_st *credentials);
 void secure_unload(struct ssl_ctx_st *credentials);
-/* Checks this node's certificate as a member would that dials it at `host` (NULL: any). Errors:
- * ERR_CONFLICT, with the reason why it would be refused. */
+/* Checks whether a member that dials `host` (NULL: any host) would accept this node's certificate.
+ * Errors: ERR_CONFLICT, with the reason why it would not. */
 int secure_try(struct ssl_ctx_st *credentials, const char *host, struct error *error);
 
 /* ---- One end of a connection ---- */
@@ -57,21 +59,21 @@ struct secure;
 struct secure *secure_new(struct ssl_ctx_st *credentials, const char *host);
 void secure_free(struct secure *secure); /* NULL is fine. */
 
-/* Lends bytes from the socket until secure_read() finds nothing more. The next call drops what is
- * unread. */
+/* Gives bytes from the socket to TLS. They must stay valid until secure_read() finds nothing more.
+ * The next call drops any that are still unread. */
 void secure_feed(struct secure *secure, struct slice bytes);
 /* Decrypts into `room`; *ret_length is 0 if there is no plaintext yet. Send secure_output()
  * afterwards, also after an error. Errors: ERR_CONFLICT (either side refused a certificate),
  * ERR_INVALID (not TLS, or damaged), ERR_END (the other side has closed). */
 int secure_read(struct secure *secure, void *room, size_t size, size_t *ret_length,
                 struct error *error);
-/* Returns whether secure_read() would find nothing. That saves a call, which costs as much as a
- * small frame. */
+/* Returns whether secure_read() would find nothing. Ask this first, because even an empty read
+ * costs as much as a small frame. */
 bool secure_is_drained(const struct secure *secure);
 /* Encrypts bytes. Up to SECURE_EARLY of them can wait for the TLS handshake. Errors: ERR_IO. */
 int secure_write(struct secure *secure, struct slice plain, struct error *error);
-/* Returns the bytes to send now, once. They are valid until the next secure_read() or
- * secure_write(). */
+/* Takes the bytes that must now be sent to the socket; each is returned only once. They are valid
+ * until the next secure_read() or secure_write(). */
 struct slice secure_output(struct secure *secure);
 
 /* Checks that the other side's certificate is for this host. Errors: ERR_CONFLICT, which names

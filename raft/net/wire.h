@@ -15,24 +15,23 @@
 enum { WIRE_SILENCE_S = 30 };
 
 struct wire {
-    int file;             /* Socket + 1; 0: none. */
-    struct wire_tls *tls; /* NULL: plain. */
+    int file;             /* The socket's descriptor plus 1; 0: none. */
+    struct wire_tls *tls; /* The TLS session; NULL: the connection has no TLS. */
 };
 
 /* Connects to HOST:PORT, trying each address of a name. Errors: ERR_INVALID, ERR_UNAVAILABLE. */
 int wire_dial(const char *address, uint32_t timeout_ms, struct wire *ret, struct error *error);
 /* Takes over a connected socket. Any thread. Errors: ERR_IO, after which the socket is closed. */
 int wire_adopt(int file, struct wire *ret, struct error *error);
-/* The first starts TLS as the client of this host. The second takes over an existing TLS
+/* wire_secure() starts TLS as a client of `host`. wire_continue() takes over an existing TLS
  * session. */
 void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials, const char *host);
 void wire_continue(struct wire *wire, struct secure *secure);
 /* Ends a blocked read or write. Another thread may call it. */
 void wire_interrupt(const struct wire *wire);
-void wire_close(struct wire *wire); /* Any thread. A zeroed one is fine. */
+void wire_close(struct wire *wire); /* Any thread may call it. A zeroed wire is fine. */
 
-/* Returns whether the other side has not closed the connection, as far as is known. Does not
- * block. */
+/* Returns false if the other side is known to have closed the connection. Does not block. */
 bool wire_is_open(const struct wire *wire);
 
 /* Returns whether both ends are loopback addresses. */

@@ -1,4 +1,4 @@
-/* Apart from applied.c, because it needs OpenSSL. */
+/* Decrypts the secrets of applied commands. It is not in applied.c, because it needs OpenSSL. */
 #include "storage/apply/applied.h"
 #include "storage/model/seal.h"
 #include "storage/model/seal_keys.h"

@@ -8,7 +8,8 @@
 
 /* ---- Messages ---- */
 
-/* An open delivery is not waited for, because its target may hang. Its outcome will be ignored. */
+/* Discards the message at all publishers of its topic. It does not wait for a delivery in flight,
+ * because the target may hang. That delivery's outcome will be ignored. */
 static int discard_everywhere(struct store *store, const struct topic_state *topic,
                               const struct expired *message, struct error *error)
 {
@@ -57,7 +58,8 @@ static int remove_message(struct store *store, struct topic_state *topic, uint64
     return rc == 0 ? topic_remove(store, topic, &message, 1, false, result, error) : rc;
 }
 
-/* These answers do not say which message they belong to, so all are dropped. */
+/* Removes the targets' responses from the publishers' last errors, circuits and failure counts. It
+ * removes all of them, because they do not say which message they belong to. */
 static int forget_answers(struct store *store, const struct topic_state *topic, struct error *error)
 {
     struct publisher_state *publisher;
@@ -85,7 +87,7 @@ static int remove_messages(struct store *store, struct topic_state *topic,
 
 /* ---- Other records ---- */
 
-/* Appends the row without what is erased. Returns false if it stays as it is. */
+/* Appends the row without its erased parts. Returns false if the row need not change. */
 typedef bool redact_function(struct slice content, struct encoder *out);
 
 static void encode_masked(struct replay *replay, struct encoder *out)
@@ -98,7 +100,8 @@ static void encode_masked(struct replay *replay, struct encoder *out)
     replay_row_encode(out, replay);
 }
 
-/* One that is selecting would go on with other messages. */
+/* Masks a replay's search terms. A replay that is still selecting is left alone, because it would
+ * otherwise go on with other messages. */
 static bool redact_replay(struct slice content, struct encoder *out)
 {
     struct replay replay;

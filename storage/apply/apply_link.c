@@ -1,8 +1,8 @@
 /* Stores the marks of links, together with their messages, and forgets them (link_intake.h). */
 #include "storage/apply/apply.h"
 
-/* Sets *ret_code to ERR_STALE unless the mark follows the stored one. One that is lost to damage is
- * replaced. */
+/* Sets *ret_code to ERR_STALE unless the mark's revision follows that of the stored mark. A stored
+ * mark that is lost to damage is simply replaced. */
 static int check_revision(struct store *store, const struct link_mark *mark, int *ret_code,
                           struct error *error)
 {
@@ -17,14 +17,16 @@ static int check_revision(struct store *store, const struct link_mark *mark, int
         rc = record_count(&store->transaction, DATABASE_LINK, &count, error);
     else if (rc == 0 && (rc = link_mark_decode(content, &stored)) != 0)
         rc = record_error(error, rc, DATABASE_LINK, key_slice(&key));
-    /* Without a stored mark any revision will do: the lines were judged by a better one. */
+    /* If no mark is stored, any revision is accepted: the leader has judged the lines by a mark
+     * that knew more. Only the limit of links then applies. */
     if (stored.revision != 0 ? mark->revision != stored.revision + 1
                              : count >= feature_level_links_max(store->level))
         *ret_code = ERR_STALE;
     return rc;
 }
 
-/* A site whose request is refused for lack of room is not silent. */
+/* Updates only the time of the link's last request. A site whose request is refused for lack of
+ * room must not count as silent. */
 static int note_contact(struct store *store, const struct link_mark *mark, struct error *error)
 {
     struct key key = key_of_link(&mark->key);

@@ -1,13 +1,14 @@
-/* Applies PACK: replaces runs by blocks. The command is trusted with nothing: the heads come from the
- * store, and each frame must give exactly the stored payloads. So a step that was overtaken by an
- * erasure cannot bring a text back. */
+/* Applies PACK, which replaces runs by compressed blocks. Apply does not trust the command's
+ * content: the messages' heads come from the store, and each frame must unpack to exactly the
+ * stored payloads. So a PACK that was prepared before an erasure cannot bring the erased text
+ * back. */
 #include "storage/apply/apply.h"
 
 #include "storage/tables/body.h"
 
 struct replacement {
     struct draft draft;
-    struct encoder runs; /* Their first ids. */
+    struct encoder runs; /* The first id of each run that is replaced. */
 };
 
 static int read_runs(struct transaction *transaction, const struct command_pack *pack,
@@ -27,7 +28,8 @@ static int read_runs(struct transaction *transaction, const struct command_pack 
             rc = body_run_next(&reader, error);
     }
     body_reader_close(&reader);
-    /* Damaged bytes must neither get a new checksum nor stop a member. The store has noted them. */
+    /* Damage only refuses the command: damaged bytes must not get a new checksum, and an error
+     * would stop this member. The store has noted the damage. */
     return rc == ERR_END ? 0 : rc == ERR_CORRUPT ? ERR_STALE : rc;
 }
 
@@ -65,7 +67,8 @@ static int replace(struct store *store, const struct command_pack *pack, struct 
     return rc;
 }
 
-/* Takes a run that cannot be packed off the list, so that the leader does not try it for ever. */
+/* Takes a run that cannot be packed off the list `thin`, so that the leader does not try it for
+ * ever. */
 static int pass(struct store *store, const struct command_pack *pack, struct error *error)
 {
     struct key key = key_of_u64(pack->from);

@@ -1,13 +1,15 @@
-/* Gives the waiting deliveries of a cancelled replay their former state and its time back. Attempts
- * that the replay has made stay in the history, and a place in the order is not taken again.
+/* Reverts the waiting deliveries of a cancelled replay: each gets back the state that it had
+ * before, with the time of that state. The attempts that the replay has made stay in the history.
+ * An ordered delivery does not get its place in the order back.
  *
- * The leader's steps do that for all of them. Intents, withdrawals and failures do it for those
- * that they name, so that no request begins after the cancel, however far the steps are. */
+ * The leader reverts all these deliveries in steps. Intents, withdrawals and failures also revert
+ * those that they name. So no request begins after the cancel, however far the steps have come. */
 #include "storage/apply/apply.h"
 #include "storage/tables/delivery_row.h"
 #include "storage/tables/outcome.h"
 
-/* A success is also in `out`. Readers take its details from the row. */
+/* Records a success in `out` too, where every success must be. Readers take its details from the
+ * delivery's row. */
 static int put_success(struct store *store, uint32_t publisher_id, uint64_t position,
                        const struct delivery_row *row, struct error *error)
 {
@@ -23,7 +25,7 @@ static int put_success(struct store *store, uint32_t publisher_id, uint64_t posi
 static int put_former(struct store *store, struct publisher_state *publisher, uint64_t position,
                       struct delivery_row *row, struct error *error)
 {
-    uint64_t now_ms = store->global.clock_ms; /* It may have been set back. */
+    uint64_t now_ms = store->global.clock_ms; /* A restore may have set the clock back. */
     if (row->former.state == DELIVERY_FILTERED) {
         progress_forget_answers(&publisher->progress, &row->history);
         return delivery_row_delete(&store->transaction, publisher->id, position, error);

@@ -24,7 +24,8 @@ static int remove_part(struct store *store, struct topic_state *topic, const str
 static int carry_out(struct store *store, struct topic_state *topic, const struct room *room,
                      struct command_result *result, struct error *error)
 {
-    /* Dropping settles only deliveries whose messages go. */
+    /* `needed` is restored below. Dropping settles deliveries, which would shrink it, but only
+     * those of messages that are removed anyway. */
     const struct ranges needed = topic->row.needed;
     int rc = replays_count_missed(store, topic, room->messages, room->count, error);
     if (rc == 0)
@@ -35,9 +36,10 @@ static int carry_out(struct store *store, struct topic_state *topic, const struc
     return rc == 0 && room->count > 0 ? change_add_expired(store, topic, room->count, error) : rc;
 }
 
-/* Returns whether a request is taken although its plan is too small: only time was lacking, so the
- * background will remove the rest. A backlog counts only if it can be dropped, because nothing may lie
- * behind it. */
+/* Returns whether to accept a request although its plan frees too little. That is allowed if the
+ * plan has only run out of time, so that background steps will remove the rest. A plan that ran out
+ * of time in a backlog counts only if the backlog can be dropped, because there may be nothing
+ * removable behind it. */
 static bool gets_room_later(const struct store *store, const struct topic_state *topic,
                             const struct room *room)
 {
@@ -102,11 +104,11 @@ int topic_make_room(struct store *store, struct topic_state *topic, uint64_t byt
         rc = topic_make_room_unplanned(store, topic, bytes, result, error);
         room.unfinished = true;
     } else if (store->spent.room_work >= ROOM_ENTRY_WORK && topic->row.publishers > room.work_max) {
-        room.unfinished = true; /* Even one message would be too much work. */
+        room.unfinished = true; /* Removing even one message would be too much work. */
     } else {
         rc = make(store, topic, &room, result, error);
     }
-    room.freed = 0; /* The topic's size has it now. */
+    room.freed = 0; /* The topic's size already reflects what was freed. */
     result->filled =
         topic->row.bytes + bytes <= topic->bytes_max || gets_room_later(store, topic, &room);
     if (room.unfinished && !result->filled)

@@ -12,7 +12,7 @@ static bool has_link_out(const struct topic_state *topic)
     return false;
 }
 
-/* Errors: ERR_END if no link has reached the topic. */
+/* Returns 0 if a link has ever sent to the topic, and ERR_END if none has. */
 static int find_link_in(struct store *store, uint32_t topic_id, struct error *error)
 {
     const struct key prefix = key_of_u32(topic_id);
@@ -25,8 +25,8 @@ static int find_link_in(struct store *store, uint32_t topic_id, struct error *er
     return rc;
 }
 
-/* A damaged message gets none, and must not stop a member that is needed. Its store has noted the
- * damage, and will be rebuilt. */
+/* Stores a tombstone for each message. It skips an unreadable one, because failing would stop this
+ * member. The store has noted the damage, and will be rebuilt. */
 static int remember(struct store *store, uint32_t topic_id, enum tombstone_cause cause,
                     const struct expired *messages, uint32_t count, struct error *error)
 {
@@ -48,7 +48,7 @@ static int remember(struct store *store, uint32_t topic_id, enum tombstone_cause
                                                   topic_id, cause, all, found, error);
 }
 
-/* One-way links pay nothing. */
+/* Only a topic with links in both directions gets tombstones, so one-way links cost nothing. */
 int topic_remember_removed(struct store *store, const struct topic_state *topic,
                            const struct expired *messages, uint32_t count, struct error *error)
 {
@@ -60,7 +60,8 @@ int topic_remember_removed(struct store *store, const struct topic_state *topic,
     return remember(store, topic->id, TOMBSTONE_REMOVED, messages, count, error);
 }
 
-/* Either link is enough: the way back may not have connected yet, or the way out may be deleted. */
+/* For an erasure, a link in either direction is enough. The incoming link may not have connected
+ * yet, or the outgoing one may have been deleted. */
 int topic_remember_erased(struct store *store, const struct topic_state *topic,
                           const struct expired *message, struct error *error)
 {

@@ -2,7 +2,8 @@
 
 #include "storage/db/schema.h"
 
-/* A link for "one day" ends a little later, by the clock of whoever asked for it. */
+/* The longest life of a portal link's token. It has an hour to spare, because the client computes
+ * "one day" by its own clock. */
 enum { PORTAL_LINK_MS_MAX = 25 * 3600 * 1000 };
 
 bool audit_row_is_routine(const struct audit_row *row)

@@ -1,7 +1,8 @@
-/* audit_routine.h - which rows of the audit log are routine, and so leave first.
+/* audit_routine.h - which rows of the audit log are routine, and so are removed first.
  *
- * They come by the thousand with a topic for each customer: retention's counts, erasures of no message,
- * and the tokens of portal links. All members must agree on them, so a change needs a feature level.
+ * Routine rows are retention's counts, erasures that found no message, and the tokens of portal
+ * links. If each customer has a topic, they come by the thousand. All members must agree on which
+ * rows are routine, so a change of this rule needs a feature level.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_APPLY_AUDIT_ROUTINE_H
 #define POSTOFFICE_STORAGE_APPLY_AUDIT_ROUTINE_H

@@ -1,7 +1,7 @@
 /* change_log.h - records each change once, for the history and for the audit log.
  *
  * change_apply() looks at a command's subject before and after the command, and derives the rows of
- * both views from that. The functions that apply commands know neither of them.
+ * both views from that. The functions that apply commands know nothing of either view.
  *
  *     view       databases      key                        rows
  *     history    hist, histc    log index, number in it    model/history.h
@@ -20,8 +20,8 @@
 /* The id of a history row has this many bits for its number within a log entry. */
 enum { HISTORY_NUMBER_BITS = 14 };
 
-/* Applies a command with `function`, and records what it has changed. Only signed commands get an
- * audit row. */
+/* Applies a command with `function`, and records what it has changed. Only a command with an author
+ * gets an audit row. */
 int change_apply(struct store *store, const struct command *command, apply_function *function,
                  struct command_result *result, struct error *error);
 /* Adds a row to the history, with the time of the log's clock. Its texts may borrow from the
@@ -35,18 +35,18 @@ int change_add_expired(struct store *store, struct topic_state *topic, uint32_t 
 
 struct change_subject {
     enum audit_action action;
-    uint64_t id;           /* 0: it does not exist yet. */
-    uint32_t publisher_id; /* For a retry or discard; 0: all. */
+    uint64_t id;           /* The subject's id; 0: it does not exist yet. */
+    uint32_t publisher_id; /* The publisher of a retry or discard; 0: all. */
 };
 
 /* The subject at one moment. Slices are in the command's arena. */
 struct change_snapshot {
     struct slice name; /* The name of a topic or token. */
-    /* As in an audit row, without secrets; empty: it does not exist. */
+    /* The subject as an audit row shows it, without secrets; empty: the subject does not exist. */
     struct slice audit;
     /* The options of a topic, or of a publisher's topic. */
     struct topic_options topic;
-    struct publisher_row publisher; /* With its secrets. */
+    struct publisher_row publisher; /* The publisher's row, including its secrets. */
     bool circuit_open;
 };
 

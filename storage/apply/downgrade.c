@@ -5,8 +5,9 @@
 #include "storage/db/drop.h"
 #include "storage/model/feature_level.h"
 
-/* A store of the first level is new, or of a version without a repair. A write could spread the
- * damage of pages. */
+/* Returns whether to drop the databases for blocks. That is not needed at the first feature level,
+ * where the store is new or belongs to a version without a repair. Nor is it done if pages are
+ * damaged, because a write could spread the damage. */
 static bool needs_drop(const struct store *store)
 {
     return store->level > FEATURE_LEVEL_FIRST && store->level < FEATURE_LEVEL_BLOCKS &&

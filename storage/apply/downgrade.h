@@ -1,4 +1,4 @@
-/* downgrade.h - leaves a store of an older feature level fit for the older program.
+/* downgrade.h - keeps a store of an older feature level usable by the older program.
  *
  * Opening a store creates all databases, but the repair of 1.0.0 refuses a store with one that it does
  * not know. Thread: the only one that still uses the store. */
@@ -7,7 +7,8 @@
 
 #include "storage/apply/store.h"
 
-/* Like store_close(), but first drops the databases for blocks if the level does not use them. */
+/* Like store_close(), but first drops the databases for compressed blocks if the store's feature
+ * level does not use them. */
 void downgrade_close_store(struct store *store);
 
 #endif

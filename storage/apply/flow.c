@@ -4,7 +4,7 @@
 #include "storage/apply/machine.h"
 
 struct flow_list {
-    struct flow *flows; /* Owned. */
+    struct flow *flows;
     uint32_t count;
     uint32_t capacity;
 };
@@ -54,8 +54,8 @@ static void list_add(struct flow_list *list, const struct flow *flow)
     list->flows[list->count++] = *flow;
 }
 
-/* Completes the flow, adds it to the list if something has happened, and begins the next one. A
- * filter that catches up can exclude more messages than have arrived. */
+/* Completes the flow, adds it to the list if something has happened, and begins the next one.
+ * `arrived` can fall, because a filter that catches up may exclude more messages than are new. */
 static void take(struct flow_state *state, uint64_t arrived, uint64_t backlog,
                  struct flow_list *list)
 {

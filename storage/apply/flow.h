@@ -13,26 +13,26 @@ struct store;
 struct topic_state;
 
 struct flow {
-    uint32_t topic_id;     /* 0: the flow is a publisher's. */
-    uint32_t publisher_id; /* 0: it is a topic's. */
-    /* For a publisher, without the messages that it has filtered out so far. */
+    uint32_t topic_id;     /* The topic's id; 0: the flow is a publisher's. */
+    uint32_t publisher_id; /* The publisher's id; 0: the flow is a topic's. */
+    /* The new messages. For a publisher, those that it has filtered out so far do not count. */
     uint64_t published;
     uint64_t delivered;
     uint64_t failed;      /* Failed attempts. */
     uint64_t dead;        /* Deliveries that became dead or ambiguous. */
-    uint64_t duration_ms; /* The sum over all attempts. */
-    uint64_t backlog;     /* The current value. */
+    uint64_t duration_ms; /* The total duration of all attempts. */
+    uint64_t backlog;     /* The current backlog, not its change. */
 };
 
 /* The counters of one topic or publisher in struct store. */
 struct flow_state {
     struct flow since; /* The counts since the last flows_take(). */
-    uint64_t arrived;  /* The total at the last flows_take(). */
-    uint64_t backlog;  /* The value at the last flows_take(). */
+    uint64_t arrived;  /* The total number of arrived messages at the last flows_take(). */
+    uint64_t backlog;  /* The backlog at the last flows_take(). */
 };
 
-/* The topics that have changed since the last flows_take(), or whose publishers have. Idle topics
- * cost nothing. */
+/* The topics that have changed since the last flows_take(), or whose publishers have. Only these
+ * are visited, so idle topics cost nothing. */
 struct flowing {
     uint32_t *ids;
     size_t count;

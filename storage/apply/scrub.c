@@ -1,4 +1,4 @@
-/* Moving the cursor verifies each checksum. */
+/* The cursor verifies the checksum of each record that it moves to, and row_check() decodes it. */
 #include "storage/apply/scrub.h"
 
 #include "storage/apply/machine.h"
@@ -41,7 +41,7 @@ static int scrub_database(struct transaction *transaction, struct scrub *scrub, 
         scrub->bytes += cursor.key.length + cursor.content.length;
         move_past(scrub, cursor.key);
         rc = row_check(&cursor, &scrub->bytes, error);
-        if (rc == ERR_VERSION) /* Nothing newer than its level may be in a store. */
+        if (rc == ERR_VERSION) /* A store never holds data above its own feature level. */
             rc = ERR_CORRUPT;
         if (rc != 0 || scrub->bytes >= until)
             break;
@@ -71,8 +71,8 @@ int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes, struct 
             break;
         }
         rc = scrub_database(&transaction, scrub, until, error);
-        /* After a damaged page, unlike a damaged record, the rest of the database cannot be
-         * found. */
+        /* A damaged record can be skipped. But if the scan has not advanced, a page is damaged, and
+         * the rest of this database cannot be found. */
         if (rc == ERR_END ||
             (rc == ERR_CORRUPT && slice_equal(key_slice(&before), key_slice(&scrub->from))))
             next_database(scrub);

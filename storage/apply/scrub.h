@@ -14,15 +14,15 @@
 struct scrub {
     int database;
     struct key from; /* The next record is at or after this key. */
-    /* The database's last key when its scan began. A busy node adds records faster than they are
-     * read. */
+    /* The database's last key when its scan began. The scan ends there, because a busy node adds
+     * records faster than they are read. */
     struct key last;
-    uint64_t bytes; /* Read in this pass, like `records`. */
+    uint64_t bytes; /* The bytes and records that this pass has read. */
     uint64_t records;
 };
 
-/* Reads about so many more bytes. Returns ERR_END when the pass is complete. After ERR_CORRUPT,
- * whose message names the damaged record, the next step continues after that record. Other errors:
+/* Reads about `bytes` more. Returns ERR_END when the pass is complete. After ERR_CORRUPT, whose
+ * message names the damaged record, the next step continues after that record. Other errors:
  * ERR_BUSY, ERR_IO. */
 int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes, struct error *error);
 

@@ -1,5 +1,5 @@
-/* seal_ids.h - finds which keys a node needs to open a state (storage/model/seal.h).
- * A record that cannot be read adds nothing. Thread: that of the records. */
+/* seal_ids.h - finds which keys a node needs to decrypt the secrets in a state
+ * (storage/model/seal.h). Unreadable records are skipped. Thread: that of the records. */
 #ifndef POSTOFFICE_STORAGE_SEAL_IDS_H
 #define POSTOFFICE_STORAGE_SEAL_IDS_H
 
@@ -13,10 +13,10 @@ struct seal_ids {
     uint32_t count;
 };
 
-/* Adds the key that a record of any database needs. */
+/* Adds the id of the key that this record needs, if any. It may be of any database. */
 void seal_ids_add_record(struct seal_ids *ids, enum database database, struct slice key,
                          struct slice content);
-/* Adds those of a store, with its changes that are not committed. */
+/* Adds the ids of all keys that a store needs, including for its uncommitted changes. */
 void seal_ids_add_store(struct seal_ids *ids, struct store *store);
 
 #endif

@@ -98,7 +98,7 @@ struct publisher_totals tally_totals(struct store *store)
 
 /* ---- For views ---- */
 
-/* `busy` has room for the bits. */
+/* Copies a summary, with its bits in `busy`, which must have room for them. */
 static struct tally_summary copy_of(const struct tally_summary *summary, uint64_t *busy)
 {
     struct tally_summary copy = *summary;

@@ -14,14 +14,14 @@ struct store;
 struct topic_state;
 struct publisher_state;
 
-/* A view that is older than so many commits finds no summary. */
+/* The number of commits whose summaries are kept. An older view finds none. */
 enum { TALLY_COMMITS = 4 };
 
 struct tally_summary {
     uint64_t index; /* The last applied entry. */
     struct publisher_totals totals;
-    /* A bit for each id: the publisher has a backlog, an open circuit, or dead or ambiguous
-     * deliveries. */
+    /* A bit for each publisher's id. It is set if the publisher is *busy*: it has a backlog, an
+     * open circuit, or dead or ambiguous deliveries. */
     uint64_t *busy;
     size_t words;
 };
@@ -49,11 +49,11 @@ void tally_topic(struct store *store, struct topic_state *topic);
 
 /* Returns the totals as of the last applied entry. */
 struct publisher_totals tally_totals(struct store *store);
-/* Keeps the summary for the views of the commit that begins. */
+/* Saves the current summary, for the views that will see the commit that now begins. */
 void tally_commit(struct store *store);
 
-/* Copies the summary of the commit that ends with this entry. Returns false if it is not kept any
- * more. */
+/* Copies the summary of the commit whose last entry is `index`. Returns false if that summary is no
+ * longer kept. */
 bool tally_find(struct publisher_tally *tally, uint64_t index, struct arena *arena,
                 struct tally_summary *ret_summary);
 bool tally_is_busy(const struct tally_summary *summary, uint32_t id);

@@ -67,7 +67,8 @@ bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE], uint64_t 
                          struct slice payload);
 
 void copy_head_encode(struct encoder *out, const struct copy_head *head);
-/* Borrows from the payload. Errors: ERR_CORRUPT; ERR_VERSION, whose message names both versions. */
+/* Decodes the header, which borrows from the payload. Errors: ERR_CORRUPT; ERR_VERSION, whose
+ * message names both versions. */
 int copy_head_decode(struct slice payload, struct copy_head *ret_head, struct error *error);
 
 /* Gathers frames and writes them. */
@@ -86,7 +87,7 @@ int copy_writer_begin(struct copy_writer *writer, copy_write write, void *contex
 /* Adds a record; `value` ends with its checksum. */
 int copy_writer_add(struct copy_writer *writer, uint8_t database, struct slice key,
                     struct slice value, struct error *error);
-/* `salvage` is NULL for a sound store. */
+/* Writes the end of the copy. `salvage` is NULL unless the store is damaged. */
 int copy_writer_end(struct copy_writer *writer, const struct copy_salvage *salvage,
                     struct error *error);
 void copy_writer_close(struct copy_writer *writer);

@@ -11,13 +11,13 @@
 #include "storage/db/run.h"
 #include "storage/db/state_marks.h"
 
-/* Messages with ascending ids, to be cut into blocks. Zeroed: empty. */
+/* Messages with ascending ids that are to be cut into blocks. A zeroed draft is empty. */
 struct draft {
     struct encoder heads;
     struct encoder payloads;
     struct draft_item {
         uint64_t id;
-        uint32_t head; /* Where they begin. */
+        uint32_t head; /* The message's offsets in `heads` and `payloads`. */
         uint32_t payload;
     } * items;
     size_t count;
@@ -29,43 +29,45 @@ void draft_add(struct draft *draft, uint64_t id, struct slice record, size_t pay
 void draft_truncate(struct draft *draft, size_t count);
 void draft_close(struct draft *draft);
 
-/* Some neighbours among the messages of a draft: [begin, end). */
+/* A range of a draft's messages: [begin, end). */
 struct draft_part {
     const struct draft *draft;
     size_t begin;
     size_t end;
 };
 
-/* Returns whether the draft has the part, and a block may hold it. The other functions need that. */
+/* Returns whether the range lies within the draft, and fits into one block. The functions below
+ * require that. */
 bool block_fits(struct draft_part part);
 /* Returns the size of the part's records. */
 uint32_t block_records_bytes(struct draft_part part);
 struct slice block_payloads(struct draft_part part);
-/* Appends the block. `payloads` are block_payloads() in this form. */
+/* Appends the block. `payloads` is the result of block_payloads(), already converted to `form`. */
 void block_encode(struct encoder *out, struct draft_part part, enum run_form form,
                   struct slice payloads);
 
-/* Zeroed: ready. */
+/* A compressor. A zeroed struct is ready for use. */
 struct block_packer {
     struct ZSTD_CCtx_s *context;
-    struct encoder frame; /* The last result. */
+    struct encoder frame; /* The frame that block_pack() has made last. */
 };
 
-/* Errors: ERR_NO_MEMORY. */
+/* Compresses the payloads into packer->frame. Errors: ERR_NO_MEMORY. */
 int block_pack(struct block_packer *packer, struct slice payloads, struct error *error);
 void block_packer_close(struct block_packer *packer);
 
-/* The payloads that were unpacked last. Zeroed: none. */
+/* The payloads that were unpacked last. A zeroed cache is empty. */
 struct block_cache {
     struct ZSTD_DCtx_s *context;
     struct encoder payloads;
-    struct state_hash block; /* The caller's name for them; block_unpack() zeroes it. */
+    /* Identifies the cached block. The caller sets it, and block_unpack() zeroes it. */
+    struct state_hash block;
 };
 
-/* Unpacks a frame of `size` bytes of payloads. It allocates nothing unless the frame states that size.
- * Errors, without a message: ERR_CORRUPT. */
+/* Unpacks a frame into the cache. `size` is the expected size of the payloads; nothing is allocated
+ * unless the frame states the same size. Errors, without a message: ERR_CORRUPT. */
 int block_unpack(struct block_cache *cache, struct slice frame, size_t size);
-/* Leaves it zeroed. */
+/* Frees the cache's memory, and zeroes it. */
 void block_cache_close(struct block_cache *cache);
 
 #endif

@@ -46,7 +46,7 @@ void committer_close(struct committer *committer);
 
 /* Starts the thread; calls `done` on it after each commit. No transaction may be open. */
 void committer_start(struct committer *committer, void (*done)(void *context), void *context);
-/* Aborts the open transaction and ends the thread. Without one, does nothing. */
+/* Aborts the open transaction and ends the thread. Does nothing if no thread was started. */
 void committer_stop(struct committer *committer, struct transaction *transaction);
 
 /* Begins a transaction and waits for it. */
@@ -56,8 +56,8 @@ int committer_begin(struct committer *committer, struct transaction *transaction
 void committer_give(struct committer *committer, struct transaction *transaction);
 /* Returns whether committer_take() would return at once. */
 bool committer_done(struct committer *committer);
-/* Waits for the commit and returns its error. The transaction is then the next one, or is not open
- * if there is no thread. */
+/* Waits for the commit, and returns its error. *transaction is then the next transaction. If no
+ * thread was started, it is not open. */
 int committer_take(struct committer *committer, struct transaction *transaction,
                    struct error *error);
 

@@ -4,8 +4,8 @@
 
 #include "base/error.h"
 
-/* Call it before a data directory is opened: an LMDB with another file format would report a sound
- * store as corrupt. Errors: ERR_VERSION. */
+/* Checks the version of LMDB. Call it before a data directory is opened, because an LMDB with
+ * another file format would report a sound store as corrupt. Errors: ERR_VERSION. */
 int lmdb_version_check(struct error *error);
 
 #endif

@@ -36,13 +36,15 @@ struct page_header {
 };
 
 struct node_header {
-    uint32_t size; /* Of the value. In a branch, `size` and `flags` are the child's number. */
+    /* The size of the value. In a branch page, `size` and `flags` together are the child's page
+     * number. */
+    uint32_t size;
     uint16_t flags;
     uint16_t key_size;
 };
 
 struct tree {
-    uint32_t page_bytes; /* Only in the tree of free pages. */
+    uint32_t page_bytes; /* The size of a page. Only the tree of free pages has it. */
     uint16_t flags;
     uint16_t depth;
     uint64_t page_counts[3];
@@ -66,7 +68,7 @@ struct node {
     struct node_header header;
     struct slice key;
     const uint8_t *data;
-    size_t bytes; /* What it takes of the page. */
+    size_t bytes; /* The space that the node takes in its page. */
 };
 
 static inline int node_count(const struct page_header *page)

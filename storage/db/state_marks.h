@@ -12,20 +12,22 @@
 
 enum {
     STATE_MARK_LEVELS = 4,
-    STATE_MARK_EVERY =
-        1024, /* At the first level; each further level has eight times the distance. */
+    /* The distance between marks at the first level. Each further level has eight times the
+     * distance. */
+    STATE_MARK_EVERY = 1024,
     STATE_MARKS = 1 + 2 * STATE_MARK_LEVELS,
 };
 
 struct state_mark {
-    uint64_t index; /* 0: none. */
+    uint64_t index; /* The log index of the mark; 0: there is no mark. */
     struct state_hash hash;
 };
 struct state_marks {
-    struct state_mark marks[STATE_MARKS]; /* The first is the newest entry. */
+    struct state_mark marks[STATE_MARKS]; /* The marks. The first is that of the newest entry. */
 };
 
-/* Returns whether state_marks_pass() needs the hash. */
+/* Returns whether a mark lies between `from` and the entry before `index`. Only then does
+ * state_marks_pass() need the hash. */
 static inline bool state_marks_passes(uint64_t from, uint64_t index)
 {
     return (index - 1) / STATE_MARK_EVERY * STATE_MARK_EVERY >= from;

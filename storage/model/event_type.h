@@ -15,7 +15,7 @@ struct event_label {
     struct slice place; /* The attribute's name or the JSON pointer at which it was found. */
 };
 
-/* The result is static, or in the arena. */
+/* Returns the message's event type. Its texts are static, or in the arena. */
 struct event_label event_type_of(const struct message *message, enum inbox_kind kind,
                                  struct arena *arena);
 

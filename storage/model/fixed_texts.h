@@ -7,7 +7,7 @@
 /* The start of an attempt's error if the message does not fit its template or Pub/Sub. */
 #define TEXT_NEVER_SENT "never sent: "
 
-/* The detail of a 404 for a route that the node lacks, as opposed to an object that it lacks. */
+/* The detail of a 404 that means an unknown route, and not a missing object. */
 #define TEXT_NO_SUCH_PATH "There is no such path."
 
 #endif

@@ -1,9 +1,9 @@
 /* former_publishers.h - the names and targets that a topic's publishers have given up, by a change
  * or by their deletion.
  *
- * A file of definitions may still have them. They tell which publisher such an entry means, or where
- * its successor must begin so that it repeats nothing. A list is its entries back to back, oldest
- * first. Thread: any; plain data. */
+ * A file of definitions may still use an old name or target. These records tell which publisher it
+ * means. If that was deleted, they tell where a new one must begin so that it repeats nothing. A
+ * list consists of encoded entries, oldest first. Thread: any; plain data. */
 #ifndef POSTOFFICE_MODEL_FORMER_PUBLISHERS_H
 #define POSTOFFICE_MODEL_FORMER_PUBLISHERS_H
 
@@ -15,9 +15,12 @@
 struct former_publisher {
     uint32_t id;
     enum publisher_type type;
-    uint64_t end;      /* The topic's next position when it was deleted; 0: it still exists. */
-    struct slice name; /* Empty: none, or one that a customer may have chosen. */
-    /* With its path masked. Empty: this entry stands for all deleted ones that are forgotten. */
+    /* The topic's next position when the publisher was deleted; 0: the publisher still exists. */
+    uint64_t end;
+    /* The former name; empty: there was none, or a customer may have chosen it. */
+    struct slice name;
+    /* The former target, with its path masked; empty: this entry stands for all deleted publishers
+     * that have been forgotten. */
     struct slice target;
 };
 
@@ -28,8 +31,8 @@ void former_publishers_append(struct encoder *list, struct former_publisher entr
 void former_publishers_append_targets(struct encoder *list, uint32_t id, enum publisher_type type,
                                       struct slice targets);
 
-/* Returns the list after a publisher has given up these options. With `end` it is deleted, and
- * `targets` are its former ones. */
+/* Returns the list with the name and target of `old` added, which the publisher has given up. If
+ * the publisher is deleted, `end` is not 0, and `targets` is its list of former targets. */
 struct slice former_publishers_add(struct slice list, uint32_t id,
                                    const struct publisher_options *old, struct slice targets,
                                    uint64_t end, struct arena *arena);

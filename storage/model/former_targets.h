@@ -1,23 +1,24 @@
 /* former_targets.h - the targets that a publisher had before its present one.
  *
- * A delivery that succeeds at once stores only its time, so that time tells where it went. The list
- * is a text list of times and targets in turn, oldest first; each time is when that target ended.
- * Targets are kept as they were shown. Thread: any; plain data. */
+ * A delivery that succeeds at once does not store its target. Its time and this list tell where it
+ * went. The list is a text list of pairs, oldest first: the time at which a target was replaced,
+ * and that target as the API showed it. Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_FORMER_TARGETS_H
 #define POSTOFFICE_STORAGE_MODEL_FORMER_TARGETS_H
 
 #include "base/memory.h"
 #include "model.h"
 
-/* Returns the list after a change of the options at this time. It keeps BOUND_FORMER_TARGETS, and
- * masks them all once the target is a secret. */
+/* Returns the list after a change of the options at `now_ms`. If `moves` is set, the old target is
+ * added. The list keeps the last BOUND_FORMER_TARGETS targets. All are masked once the publisher's
+ * target is secret. */
 struct slice former_targets_change(struct slice list, const struct publisher_options *old,
                                    const struct publisher_options *new, bool moves, uint64_t now_ms,
                                    struct arena *arena);
-/* Removes the oldest one from the list. Returns false at its end. */
+/* Takes the oldest entry off the list. Returns false if the list is empty. */
 bool former_targets_next(struct slice *list, uint64_t *ret_until_ms, struct slice *ret_target);
-/* Returns false if the publisher had its present target at this time. Otherwise *ret_target borrows
- * from the list; empty: it is forgotten. */
+/* Finds the target that the publisher had at `at_ms`. Returns false if that is its present one.
+ * *ret_target borrows from the list, and is empty if that target has been forgotten. */
 bool former_targets_find(struct slice list, uint64_t at_ms, struct slice *ret_target);
 
 #endif

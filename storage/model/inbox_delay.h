@@ -26,8 +26,8 @@ uint64_t inbox_delay_start_ms(uint64_t own_ms, uint64_t log_ms);
 /* Returns the webhook's due time, for its `schedule_ms`; 0: it is due at once. `start_ms` comes
  * from inbox_delay_start_ms().
  *
- * Set `others_wait` if the topic's schedule may still hold a message that is due by
- * inbox_delay_soonest_ms(). The flag keeps the webhook from overtaking that message. */
+ * With `others_wait`, the webhook does not overtake a scheduled message that is due by
+ * inbox_delay_soonest_ms(). Set it if there may be one. */
 uint64_t inbox_delay_due_ms(const struct inbox_options *inbox, const struct message *webhook,
                             uint64_t start_ms, bool others_wait);
 

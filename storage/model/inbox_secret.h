@@ -1,5 +1,6 @@
-/* inbox_secret.h - which secret of an inbox a request is signed with, while two are accepted and
- * its kind has room for only one signature. Thread: any; plain data. */
+/* inbox_secret.h - says which of an inbox's secrets signs a request. That matters while both the
+ * old and the new secret are valid, and the kind of inbox has room for only one signature.
+ * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_INBOX_SECRET_H
 #define POSTOFFICE_STORAGE_MODEL_INBOX_SECRET_H
 

@@ -1,8 +1,8 @@
 /* publisher_name.h - the name that a publisher may have beside its id.
  *
  * A name is unique in its *scope*. Customers' publishers have one scope for each topic, so that a
- * customer neither takes nor learns the names of others. All other publishers share one. The leader
- * checks that before it proposes a name. Thread: any. */
+ * customer can neither occupy nor discover the names of others. All other publishers share one
+ * scope. The leader checks that a name is unique before it proposes it. Thread: any. */
 #ifndef POSTOFFICE_MODEL_PUBLISHER_NAME_H
 #define POSTOFFICE_MODEL_PUBLISHER_NAME_H
 

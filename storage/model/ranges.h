@@ -1,4 +1,5 @@
-/* ranges.h - a set of positions as a few ranges. When it needs too many, it forgets a short one.
+/* ranges.h - a set of positions, stored as a few ranges. If the set would need more than
+ * RANGES_MAX, a short range is forgotten.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_RANGES_H
 #define POSTOFFICE_STORAGE_MODEL_RANGES_H
@@ -8,13 +9,13 @@
 enum { RANGES_MAX = 8 };
 
 struct range {
-    uint64_t from; /* Both are included. */
+    uint64_t from; /* The first position; `upto` is the last. */
     uint64_t upto;
 };
 
 struct ranges {
     uint32_t count;
-    struct range all[RANGES_MAX]; /* Ascending and disjoint. */
+    struct range all[RANGES_MAX]; /* The ranges, ascending and disjoint. */
 };
 
 void ranges_serialize(struct serializer *s, struct ranges *ranges);
@@ -22,7 +23,7 @@ void ranges_serialize(struct serializer *s, struct ranges *ranges);
 const struct range *ranges_find(const struct ranges *ranges, uint64_t position);
 /* Adds all positions up to this one. */
 void ranges_add_upto(struct ranges *ranges, uint64_t upto);
-/* Returns whether the set had any of these positions. */
+/* Removes the positions from `from` to `upto`. Returns whether the set had any of them. */
 bool ranges_remove(struct ranges *ranges, uint64_t from, uint64_t upto);
 
 #endif

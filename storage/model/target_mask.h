@@ -8,12 +8,14 @@
 
 #include <stdbool.h>
 
-/* Returns the URL with a mask in place of its path and query: "***-" and the beginning of the
- * SHA-256 of its place, which tells the targets of one host apart. A masked URL stays as it is. */
+/* Returns the URL with a mask in place of its path and query. The mask is "***-" and a fingerprint,
+ * which distinguishes the targets of one host. The fingerprint is the beginning of the SHA-256 of
+ * target_place(). A URL that is already masked stays as it is. */
 struct slice target_mask_path(struct slice url, struct arena *arena);
 bool target_path_is_masked(struct slice url);
-/* Returns whether a user has sent a mask. For a secret target it needs no fingerprint; for others
- * the stars alone are an ordinary path. */
+/* Returns whether a URL that a user has sent is a mask. If the target is secret, a path that begins
+ * with the stars is enough. Otherwise the fingerprint must follow, because the stars alone are an
+ * ordinary path. */
 bool target_stands_for_secret(struct slice url, bool is_secret);
 
 #endif

@@ -4,8 +4,9 @@
 
 #include "storage/query/query.h"
 
-/* Returns a list as in storage/model/former_publishers.h, in the arena. It leaves out those that
- * were deleted before the oldest stored message came. Errors: ERR_NOT_FOUND. */
+/* Lists the topic's former publishers in the format of storage/model/former_publishers.h, in the
+ * arena. It leaves out those that were deleted before the oldest stored message came.
+ * Errors: ERR_NOT_FOUND. */
 int query_former_publishers(struct view *view, uint32_t topic_id, struct arena *arena,
                             struct slice *ret_list, struct error *error);
 

@@ -5,7 +5,8 @@
 
 #include "storage/query/query.h"
 
-/* As query_replay_feed(), and with the state of each delivery. */
+/* The result of query_replay_slice(): the items that query_replay_feed() would return, and the
+ * state of each one's delivery. */
 struct replay_slice {
     struct feed_item *items;
     enum delivery_state *states;
@@ -21,11 +22,11 @@ struct replay_needs {
     struct replay_need {
         uint32_t replay_id;
         uint32_t topic_id;
-        uint64_t from; /* Both are included. */
+        uint64_t from; /* The first position; `upto` is the last. */
         uint64_t upto;
     } * all;
     uint32_t count;
-    uint64_t rows; /* All replays that are kept. */
+    uint64_t rows; /* The number of all stored replays. */
 };
 int query_replay_needs(struct view *view, struct arena *arena, struct replay_needs *ret,
                        struct error *error);

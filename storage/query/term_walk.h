@@ -1,4 +1,5 @@
-/* term_walk.h - the ids of one term, in the index's parts of one size.
+/* term_walk.h - walks through the ids of the messages that have one search term. The index is
+ * divided into *parts*, and a walk reads the parts of one size.
  *
  * A walk enters one part at a time, and merges the runs of the topics that have the term there. So
  * its cost grows with the parts and with what it finds, not with parts times topics.
@@ -12,15 +13,15 @@
 struct term_walk {
     struct term_level level;
     uint64_t hash;
-    const uint32_t *topics; /* Ascending, and borrowed. */
+    const uint32_t *topics; /* The ids of the topics to search, ascending and borrowed. */
     uint32_t topic_count;
-    uint64_t part; /* The current one; 0: none yet. */
+    uint64_t part; /* The current part; 0: none yet. */
     struct streams runs;
-    struct arena arena; /* Holds those. */
+    struct arena arena; /* The memory for `runs`. */
 };
 
-/* Moves a STREAM_PARTS to its next id. `from` is its last one, or where it begins.
- * Errors: ERR_END, ERR_CORRUPT. */
+/* Moves a stream of the kind STREAM_PARTS to its next id. `from` is the stream's previous id, or
+ * its starting point. Errors: ERR_END, ERR_CORRUPT. */
 int term_walk_step(struct stream *stream, bool rising, uint64_t from, struct error *error);
 void term_walk_close(struct term_walk *walk);
 

@@ -16,12 +16,12 @@
 #include "storage/db/record.h"
 
 enum {
-    FAILURE_HOURS = 24, /* Besides the current one. */
+    FAILURE_HOURS = 24, /* The hours that are kept besides the current one. */
     FAILURE_TEXT_MAX = 256,
 };
 
 struct failure_hour {
-    uint32_t hour; /* Since 1970. */
+    uint32_t hour; /* The number of the hour since 1970. */
     uint32_t first_ms;
     uint32_t attempts;
     uint32_t dead;
@@ -29,11 +29,11 @@ struct failure_hour {
 struct failure_row {
     uint64_t last_ms;
     struct slice text;
-    struct failure_hour hours[FAILURE_HOURS + 1]; /* Ascending. */
+    struct failure_hour hours[FAILURE_HOURS + 1]; /* The counts for each hour, oldest first. */
     uint32_t hour_count;
 };
 void failure_row_encode(struct encoder *out, const struct failure_row *row);
-/* Borrows the text. Errors: ERR_CORRUPT. */
+/* Decodes a row, whose text borrows from `content`. Errors: ERR_CORRUPT. */
 int failure_row_decode(struct slice content, struct failure_row *ret_row);
 int key_read_failure(struct slice key, enum attempt_class *ret_class, uint16_t *ret_status);
 
@@ -58,7 +58,7 @@ void failures_note(struct failures *failures, enum delivery_state state,
 int failures_put(const struct failures *failures, struct transaction *transaction,
                  struct encoder *scratch, uint32_t publisher_id, uint64_t now_ms,
                  struct error *error);
-/* Drops the texts that the publisher's target has answered. Overwrites `scratch`. */
+/* Removes the target's responses from the publisher's rows. Overwrites `scratch`. */
 int failures_forget_answers(struct transaction *transaction, struct encoder *scratch,
                             uint32_t publisher_id, struct error *error);
 /* Removes all rows of a publisher. */

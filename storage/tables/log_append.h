@@ -12,12 +12,14 @@
 #include "storage/db/run.h"
 
 enum {
-    LOG_JOINED_MAX = 64, /* The positions of a run that was joined. */
-    /* The messages that join at once. A purge removes the messages of a run in one step. */
+    LOG_JOINED_MAX = 64, /* The most positions that a run can reach by joining. */
+    /* The most bytes of messages that join a run at once. It is limited because a purge removes all
+     * messages of a run in one step. */
     LOG_JOINED_BYTES = 16 * 1024,
 };
 
-/* Writes the pairs, which ascend and follow all others of the topic, as new runs. Does not read. */
+/* Writes the pairs as new runs, without reading the store. They must be ascending, and follow all
+ * other pairs of the topic. */
 int log_add_runs(struct transaction *transaction, struct encoder *scratch, uint32_t level,
                  uint32_t topic_id, const struct log_pair *pairs, uint32_t count,
                  struct error *error);

@@ -1,8 +1,8 @@
 /* recent_terms.h - the keys and attributes of the newest messages, in a ring in memory.
  *
- * The search index lags by tens of thousands of messages, which is more than a page of a
- * search can examine. The ring leads to the few of them that may have a term. It has no lock,
- * because searches run at a low priority, and apply must not wait for one.
+ * The search index lags by tens of thousands of messages, which is more than a search can examine
+ * for one page of results. The ring tells which few of those messages may have a given term. It has
+ * no lock, because searches run at a low priority, and apply must not wait for one.
  * Thread: the writer adds; any thread finds. */
 #ifndef POSTOFFICE_STORAGE_RECENT_TERMS_H
 #define POSTOFFICE_STORAGE_RECENT_TERMS_H
@@ -11,11 +11,13 @@
 
 #include <stdatomic.h>
 
-/* 4 MiB: ten seconds of 17,000 messages a second with three terms each. */
+/* The size of the ring. It takes 4 MiB, and holds ten seconds of 17,000 messages a second with
+ * three terms each. */
 enum { RECENT_TERMS = 512 * 1024 };
 
 struct recent_terms {
-    _Atomic uint64_t *ring; /* Message id u48, hash of topic and term u16. */
+    /* The entries: a message's id (48 bits), and a hash of topic and term (16 bits). */
+    _Atomic uint64_t *ring;
     _Atomic uint64_t added;
 };
 
@@ -31,12 +33,17 @@ struct recent_query {
     const uint32_t *topics;
     uint32_t topic_count;
     uint64_t after_id;
-    uint64_t last_id; /* It must have been added, if it ever is. */
+    /* The highest id to find. If this message is added to the ring at all, that must have happened
+     * already. */
+    uint64_t last_id;
 };
 
 struct recent_found {
-    uint64_t after_id;   /* The ring knows only later messages. Not below the query's. */
-    const uint64_t *ids; /* Descending: all of those with the term, and a few others. */
+    /* The result covers only the messages after this id, because the ring has forgotten earlier
+     * ones. It is at least the query's `after_id`. */
+    uint64_t after_id;
+    /* The ids of all those messages that have the term, and of a few others, descending. */
+    const uint64_t *ids;
     size_t count;
 };
 
