@@ -28,7 +28,8 @@ static inline bool loss_lasts(const struct loss *loss, uint64_t now_ms)
  * `refused_ms` and `dropped`. */
 struct topic_losses {
     uint32_t topic_id;
-    uint64_t refused_ms; /* When its last request was refused as too much; 0: that was accepted. */
+    /* When the topic refused its last request for being full; 0: it accepted that request. */
+    uint64_t refused_ms;
     struct loss dropped; /* The deliveries that `drop_oldest` has removed. */
     struct loss expired; /* The dead letters that `dead_letter_seconds` has discarded. */
 };

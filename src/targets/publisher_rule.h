@@ -1,4 +1,4 @@
-/* publisher_rule.h - options of a publisher with which no node could deliver.
+/* publisher_rule.h - finds the options of a publisher with which no node could deliver.
  *
  * The API and the file of definitions both check them here. What depends on a node's settings, such
  * as forbidden addresses, is for the API to check. Thread: any. */
@@ -7,7 +7,7 @@
 
 #include "storage/model/model.h"
 
-/* `element` is the name of a header, or empty. The texts are static. */
+/* Takes one fault. `element` is the name of a header, or empty. The texts are static. */
 typedef void publisher_rule_fault(void *context, const char *field, struct slice element,
                                   const char *text);
 

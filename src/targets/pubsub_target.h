@@ -23,17 +23,17 @@
 
 #define PUBSUB_ENDPOINT "https://pubsub.googleapis.com"
 
-/* Borrowed until the target is closed. */
+/* The parts are borrowed until the target is closed. */
 struct pubsub_target_parts {
     uv_loop_t *loop;
-    uint32_t requests_max; /* In flight at once. */
+    uint32_t requests_max; /* The most requests in flight at once. */
     struct socket_share *sockets;
     struct handshake_figures *figures; /* May be NULL. */
     struct ca_store *ca_store;
     struct resolver *resolver;
-    const struct target_proxy *proxy; /* NULL: none. May change. */
-    const char *endpoint;             /* Without a slash at its end. */
-    const char *credentials;          /* For google_token.h; NULL: send none. */
+    const struct target_proxy *proxy; /* The proxy, which may change; NULL: none. */
+    const char *endpoint;             /* The API's URL, without a slash at its end. */
+    const char *credentials;          /* The source for google_token.h; NULL: send no token. */
 };
 
 struct delivery_target *pubsub_target_new(const struct pubsub_target_parts *parts);

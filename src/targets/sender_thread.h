@@ -21,29 +21,31 @@ struct sender_port {
     atomic_size_t unbegun_bytes; /* The weight of the tickets that no sender has begun. */
     struct closings closings;
     struct queue results;  /* The tickets that have ended. */
-    struct wakeup to_loop; /* Sent for results, and when a thread has ended. */
+    struct wakeup to_loop; /* The wakeup for new results, and for a thread that has ended. */
 };
 
 struct sender;
 
-/* Starts one of `count` threads. `parts` are the loop's. */
+/* Starts one sender, of `count` in all. `parts` are those of the main loop. */
 struct sender *sender_new(struct sender_port *port, const struct http_target_parts *parts,
                           uint32_t count);
-/* Logs that the system is out of threads or descriptors and exits, unless the errno is 0. */
+/* Does nothing if the errno `number` is 0. Otherwise logs that a thread cannot start, and exits. */
 void sender_check_start(int number);
 
-/* Takes an order from the heap, which waits for sender_flush(). */
+/* Queues an order until sender_flush(). The order must be on the heap, and the sender takes
+ * ownership of it. */
 void sender_order(struct sender *sender, struct order *order);
 void sender_flush(struct sender *sender);
 
-/* Call it once a second. Returns the number of calls in a row before which the thread has made no
- * progress, although the previous call woke it. */
+/* Checks and wakes the thread; call it once a second. Returns for how many checks in a row
+ * the thread has made no progress. */
 uint32_t sender_check(struct sender *sender);
 uint64_t sender_busy_us(struct sender *sender);
 
 /* Returns whether the thread has obeyed ORDER_STOP. */
 bool sender_has_ended(const struct sender *sender);
-/* Once all threads have ended: closes its connections, and returns its tickets without results. */
+/* Frees the sender: closes its connections, and returns its tickets without results. All
+ * threads must have ended. */
 void sender_free(struct sender *sender);
 
 #endif

@@ -7,7 +7,7 @@
 #include "pull_target.h"
 #include "src/delivery/common/target.h"
 
-/* Owns the three targets, and borrows `pull`. */
+/* Creates the target. It owns `http`, `pubsub` and `link`, and borrows `pull`. */
 struct delivery_target *target_kinds_new(struct delivery_target *http,
                                          struct delivery_target *pubsub,
                                          struct delivery_target *link, struct pull_target *pull);

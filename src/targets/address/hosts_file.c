@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Two words of one line. */
+/* A name and its address, from one line. */
 struct hosts_entry {
     const char *name;
     const char *address;

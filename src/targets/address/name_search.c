@@ -55,12 +55,13 @@ bool name_search_next(struct name_search *search, enum name_miss miss)
     if (search->position < search->found_at) {
         search->has_failed |= miss != NAME_ABSENT;
     } else if (search->position == search->found_at) {
-        /* The old addresses are this name's, so only its answer says whether they hold. */
+        /* The old addresses belong to this name, so only its answer says whether they are
+         * still valid. */
         search->has_failed = miss != NAME_ABSENT;
         if (search->has_failed)
             return false;
     }
-    /* Each other domain would take as long. */
+    /* After a timeout skip the other domains, each of which would take as long. */
     while (miss == NAME_SILENT && next < search->count && next != search->plain_at &&
            next != search->found_at)
         next++;

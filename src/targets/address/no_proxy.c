@@ -69,7 +69,7 @@ static bool matches(const struct no_proxy_entry *entry, struct slice host,
     }
     if (!ends_with(host, entry->host))
         return false;
-    size_t above = host.length - entry->host.length; /* Such as "a." */
+    size_t above = host.length - entry->host.length; /* The length of a prefix such as "a.". */
     return above == 0 ? entry->kind == NO_PROXY_HOST : above > 1 && host.data[above - 1] == '.';
 }
 

@@ -25,7 +25,8 @@ static struct slice take_word(struct slice *line)
     return word;
 }
 
-/* A line without words changes nothing. The root, ".", is the plain name, which is always tried. */
+/* Sets the domains from a line, unless it has no words. The root domain, ".", stands for
+ * the plain name, which is always tried. */
 static void set_domains(struct search_list *list, struct slice line, int most)
 {
     struct slice word = take_word(&line);

@@ -14,21 +14,21 @@ struct search_list {
     char domains[SEARCH_DOMAINS][NAME_SIZE];
     int count;
     int root_at; /* How many domains come before "."; all, if it is not listed. */
-    int ndots;   /* A name with so many dots is first tried as it is. */
+    int ndots;   /* A name with at least this many dots is first tried as it is. */
 };
 
-/* What a list is made of. Empty: it is absent. */
+/* The sources of a search list. An absent one is empty. */
 struct search_sources {
     struct slice file;         /* The text of resolv.conf. */
     struct slice local_domain; /* The variable LOCALDOMAIN. */
     struct slice options;      /* The variable RES_OPTIONS. */
-    struct slice host_name;    /* This machine's: its domain is the default. */
+    struct slice host_name;    /* This machine's name, whose domain is the default. */
 };
 
 void search_list_parse(struct search_list *list, const struct search_sources *sources);
 
-/* Reads this machine's. Returns false as system_file_read() does, because a short name leads to
- * another host without its list. */
+/* Reads this machine's search list. Returns false if system_file_read() does, because
+ * without the list a short name may lead to another host. */
 bool search_list_read(struct search_list *list);
 
 #endif

@@ -13,7 +13,7 @@ bool system_file_read(const char *path, size_t most, struct encoder *text)
     struct error error = {0};
     if (stat(path, &status) != 0 || !S_ISREG(status.st_mode))
         return true;
-    /* access() does not know what AppArmor forbids. */
+    /* Use open(), because access() does not know what AppArmor forbids. */
     int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return errno == EACCES || errno == EPERM;

@@ -5,8 +5,9 @@
 
 #include "base/codec.h"
 
-/* A file that is missing or forbidden counts as empty, as it does for glibc. Returns false if it
- * cannot be read otherwise, for example for lack of descriptors, or has more than `most` bytes. */
+/* Reads a file. One that is missing or forbidden counts as empty, as it does for glibc.
+ * Returns false after any other failure, such as a lack of descriptors, or if the file has
+ * more than `most` bytes. */
 bool system_file_read(const char *path, size_t most, struct encoder *text);
 
 #endif

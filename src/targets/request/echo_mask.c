@@ -7,8 +7,8 @@
 #include <openssl/evp.h>
 
 enum {
-    SHORTEST = sizeof SECRET_MASK, /* A secret that is hidden where it stands as a word. */
-    LONG = 8,                      /* One that is hidden wherever it stands. */
+    SHORTEST = sizeof SECRET_MASK, /* A secret of this length is hidden where it is a whole word. */
+    LONG = 8,                      /* A secret of this length is hidden even within a word. */
 };
 
 void echo_mask_begin(struct echo_mask *mask, struct slice response)
@@ -52,7 +52,8 @@ void echo_mask_add(struct echo_mask *mask, struct slice secret)
     }
 }
 
-/* A target may name the password, or the user that stands for a key, after decoding them. */
+/* Hides the decoded password of Basic, or the user if there is no password, since that is
+ * then the key. A target may quote either. */
 static void add_basic(struct echo_mask *mask, struct slice base64)
 {
     uint8_t text[BOUND_HEADER_VALUE + 4] = {0};

@@ -11,14 +11,16 @@ struct echo_mask {
     bool hidden[BOUND_RESPONSE_KEPT];
 };
 
-/* Borrows the response, of which BOUND_RESPONSE_KEPT bytes count. */
+/* Begins to mask a response, which is borrowed. Only its first BOUND_RESPONSE_KEPT bytes count. */
 void echo_mask_begin(struct echo_mask *mask, struct slice response);
-/* Hides the secret, and its longer words, because a target may quote only the key in "token=KEY" or
- * escape a slash. A secret of up to three bytes cannot be told from other text. */
+/* Hides the secret, and also each long word in it, because a target may quote only the key
+ * of "token=KEY", or escape a slash. A secret of up to three bytes is not hidden, since it
+ * cannot be told from other text. */
 void echo_mask_add(struct echo_mask *mask, struct slice secret);
-/* The same for the value in a request's line "name: value". */
+/* Calls echo_mask_add() for the value of a request's header line "name: value". */
 void echo_mask_add_header(struct echo_mask *mask, const char *line);
-/* Appends the response with SECRET_MASK for all that is hidden. It gets no longer. */
+/* Appends the response, with SECRET_MASK in place of each hidden part. The result is never
+ * longer than the response. */
 void echo_mask_write(const struct echo_mask *mask, struct encoder *out);
 
 #endif

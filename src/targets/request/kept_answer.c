@@ -47,7 +47,7 @@ static void write_masked(struct encoder *out, const struct answered_request *req
     echo_mask_write(&mask, out);
 }
 
-/* Returns how many bytes the text has before one of these. */
+/* Returns how many bytes the text has before the first of `stops`. */
 static size_t span_before(struct slice text, const char *stops)
 {
     size_t length = 0;
@@ -56,8 +56,9 @@ static size_t span_before(struct slice text, const char *stops)
     return length;
 }
 
-/* A redirect may carry a ticket in its query or in `;jsessionid=`, and that of a secret URL may lead
- * to a new secret. */
+/* Writes a Location with its secrets masked. A redirect may carry a ticket in its query or
+ * in `;jsessionid=`. If the request's URL is secret, the whole path is masked, because it
+ * may be a new secret. */
 static void write_location(struct encoder *out, const struct answered_request *request,
                            struct slice url)
 {
@@ -85,7 +86,8 @@ static void write_location(struct encoder *out, const struct answered_request *r
 static bool is_secret(struct slice name)
 {
     static const char *const ends[] = {"cookie", "token", "secret", "api-key", "apikey"};
-    bool is_found = header_is_credential(name) || slice_is(name, "refresh"); /* A redirect too. */
+    /* Refresh is a redirect too. */
+    bool is_found = header_is_credential(name) || slice_is(name, "refresh");
     for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
         is_found |= ends_with(name, ends[i]);
     return is_found;
@@ -120,7 +122,7 @@ static bool has_name(struct slice headers, struct slice name)
     return false;
 }
 
-/* Leaves out those that do not fit. */
+/* Writes the headers that are kept, and leaves out those that do not fit. */
 static void write_headers(struct encoder *out, const struct answered_request *request,
                           struct slice headers)
 {

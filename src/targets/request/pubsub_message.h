@@ -13,16 +13,16 @@
 
 /* Google's limits. */
 enum {
-    PUBSUB_MESSAGES = 1000,               /* In a request. */
-    PUBSUB_BODY_BYTES = 10 * 1024 * 1024, /* Of a request, as it is sent. */
+    PUBSUB_MESSAGES = 1000,               /* The most messages in a request. */
+    PUBSUB_BODY_BYTES = 10 * 1024 * 1024, /* The largest body of a request, as it is sent. */
     PUBSUB_ATTRIBUTES = 100,
 };
 
 /* Adds the message; `data` is its body in the publisher's format. */
 void pubsub_message_write(struct encoder *out, const struct delivery_send *send, struct slice data,
                           const char *public_id);
-/* Returns why Pub/Sub can never take a message, of which `length` bytes were written (static), or
- * NULL. */
+/* Returns a static text that says why Pub/Sub can never accept the message, or NULL.
+ * `length` is the message's size as written by pubsub_message_write(). */
 const char *pubsub_message_refusal(const struct delivery_send *send, size_t length);
 /* Returns the ordering key of a message; empty: none. */
 struct slice pubsub_ordering_key(const struct delivery_send *send);
@@ -39,15 +39,15 @@ void pubsub_url_write(struct encoder *out, const char *endpoint, struct slice ta
 /* ---- Answers ---- */
 
 enum pubsub_fault {
-    PUBSUB_BUSY,        /* It recovers by itself. */
-    PUBSUB_SLOW_DOWN,   /* More requests than the quota. */
-    PUBSUB_CREDENTIALS, /* They were not accepted. */
-    PUBSUB_SETUP,       /* Topic, rights, billing or schema: somebody must act. */
+    PUBSUB_BUSY,        /* A failure from which Pub/Sub recovers by itself. */
+    PUBSUB_SLOW_DOWN,   /* The requests exceed the quota. */
+    PUBSUB_CREDENTIALS, /* The credentials were not accepted. */
+    PUBSUB_SETUP,       /* A user must repair the topic, rights, billing or schema. */
     PUBSUB_INVALID,     /* At least one message of the request is refused. */
 };
 
-/* Judges an answer that is no 2xx, and writes what it means and what Google has said, in less than
- * BOUND_RESPONSE_KEPT bytes. */
+/* Classifies a response that is not a 2xx. Writes its meaning and Google's own message to
+ * `ret_words`, in less than BOUND_RESPONSE_KEPT bytes. */
 enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body, struct encoder *ret_words);
 
 #endif

@@ -151,8 +151,8 @@ static void add_header(const struct google_credentials *credentials, struct enco
     encoder_close(&header);
 }
 
-/* The audience is that of Google's own clients, on other endpoints, too. The token begins in the
- * past, because clocks differ. */
+/* The audience is the one that Google's own clients use, even with another endpoint. The
+ * token's validity begins in the past, because clocks differ. */
 static void add_claims(const struct google_credentials *credentials, struct slice id_audience,
                        uint64_t now_ms, struct encoder *out)
 {

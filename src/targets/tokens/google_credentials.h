@@ -18,19 +18,20 @@ struct evp_pkey_st; /* OpenSSL's EVP_PKEY */
 enum { GOOGLE_TOKEN_SECONDS = 3600 };
 
 struct google_credentials {
-    struct arena arena;   /* Behind all texts, which end with a NUL. */
-    struct slice project; /* Empty: not in the file. */
+    struct arena arena;   /* The memory of all texts, each of which ends with a NUL. */
+    struct slice project; /* The project; empty if the file has none. */
     struct slice token_url;
-    /* service_account; key is NULL for other types. */
+    /* The members of a service_account. `key` is NULL for other types. */
     struct evp_pkey_st *key;
     struct slice client_email;
     struct slice key_id;
-    /* external_account */
+    /* The members of an external_account. */
     struct slice audience;
     struct slice subject_token_type;
     struct slice impersonation_url; /* Empty: none. */
     struct slice source_file;
-    struct slice source_field; /* In a JSON file; empty: the file is the token. */
+    /* The JSON member with the token; empty: the whole file is the token. */
+    struct slice source_field;
 };
 
 /* Reads the file's text into zeroed credentials. ERR_INVALID: it is not of a type that is
@@ -43,14 +44,15 @@ void google_credentials_close(struct google_credentials *credentials);
  * false if signing fails. */
 bool google_credentials_sign(const struct google_credentials *credentials, uint64_t now_ms,
                              struct encoder *out);
-/* Adds the form that asks token_url for an ID token with this audience. Returns false likewise. */
+/* Adds the form that asks token_url for an ID token with this audience. Returns false if
+ * signing fails. */
 bool google_credentials_id_form(const struct google_credentials *credentials, struct slice audience,
                                 uint64_t now_ms, struct encoder *out);
 
 /* Finds the token in the text of source_file. */
 int google_credentials_subject(struct google_credentials *credentials, struct slice text,
                                struct slice *ret_token, struct error *error);
-/* Adds the form that exchanges it at token_url. */
+/* Adds the form that exchanges the subject token at token_url. */
 void google_credentials_form(const struct google_credentials *credentials,
                              struct slice subject_token, struct encoder *out);
 

@@ -7,10 +7,10 @@
 #include "base/codec.h"
 #include "storage/model/model.h"
 
-/* Both are empty or reused, and the caller's. */
+/* The texts of a request. The caller owns both encoders, which start zeroed and may be reused. */
 struct oauth_request {
-    bool plain; /* Set before it is made: Basic has id and secret without form encoding. */
-    struct encoder authorization; /* A line with its NUL; empty: none. */
+    bool plain; /* Send id and secret in Basic without form encoding. The caller sets it. */
+    struct encoder authorization; /* The header line with its NUL; empty: none. */
     struct encoder form;
 };
 
@@ -21,7 +21,7 @@ bool oauth_request_has_two_forms(const struct publisher_options *options);
 bool oauth_request_is_repeated(const struct oauth_request *request,
                                const struct publisher_options *options, const char *text);
 
-/* Wipes the secret, too. */
+/* Wipes the secret, and frees the texts. */
 void oauth_request_close(struct oauth_request *request);
 
 #endif

@@ -96,7 +96,8 @@ static void explain(struct token_answer *answer, const struct attempt *attempt, 
                  cut(words, WORDS_MAX), words.length > 0 ? (const char *)words.data : "");
 }
 
-/* Servers have many names for a bearer token. These are the ones that are something else. */
+/* Returns whether the token is not a bearer token. Servers have many names for those, so
+ * only the known other types are listed. */
 static bool needs_proof(struct slice type)
 {
     static const char *const types[] = {"dpop", "mac", "pop"};
@@ -157,7 +158,7 @@ static struct slice shorten_plain_text(struct slice body)
 void token_answer_read_id(struct token_answer *answer, const struct attempt *attempt,
                           struct slice body, uint64_t now_ms, struct arena *arena)
 {
-    enum { SECONDS_MIN = 60 }; /* This clock may be ahead. */
+    enum { SECONDS_MIN = 60 }; /* The least lifetime, since this node's clock may be ahead. */
     if (attempt->class != ATTEMPT_OK)
         body = shorten_plain_text(body);
     token_answer_read(answer, attempt, body, "id_token", slice_of(NULL, 0), arena);

@@ -8,14 +8,14 @@
 #include "storage/model/model.h"
 
 struct token_answer {
-    struct slice token; /* Empty: there is none, and `why` has the reason. */
-    uint64_t seconds;   /* For which it is valid. */
+    struct slice token; /* The token; if it is empty, `why` has the reason. */
+    uint64_t seconds;   /* How long the token is valid. */
     char why[320];
 };
 
-/* Reads the answer to a request that has ended. `member` has the token: "access_token" as a rule.
- * The reason has the server's own words, without `secret`, which some servers repeat. The token
- * lives in the arena. */
+/* Reads the response to a token request. `member` names the JSON member with the token,
+ * usually "access_token". The token is allocated in the arena. The reason for a failure
+ * quotes the server, unless that repeats `secret`, as some do. */
 void token_answer_read(struct token_answer *answer, const struct attempt *attempt,
                        struct slice body, const char *member, struct slice secret,
                        struct arena *arena);

@@ -6,12 +6,13 @@
 #include <stdlib.h>
 
 enum {
-    /* Before it expires, as Google's libraries do; of a token that does not live long, a quarter of
-     * its life. */
+    /* How long before its expiry a token is renewed, as in Google's libraries. For a
+     * short-lived token it is a quarter of its lifetime. */
     RENEW_MS = 225 * 1000,
     BACKOFF_MS = 2000,
     BACKOFF_MS_MAX = 60 * 1000,
-    /* Some servers give the old token again until it has expired. */
+    /* The wait after a fetch has returned the same token. Some servers do that until it has
+     * expired. */
     SAME_TOKEN_MS = 10 * 1000,
     REFUSE_MS = 10 * 1000,
 };
@@ -20,7 +21,7 @@ enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms, boo
 {
     bool valid = cache->header != NULL && now_ms < cache->expires_ms;
     bool allowed = now_ms >= cache->fetch_ms ||
-                   /* Without a reason for failure, requests wait for a token. */
+                   /* Without a valid token, fetch at once unless the last fetch failed. */
                    (!valid && cache->backoff_ms == 0);
     *ret_fetch = !cache->fetching && allowed && (!valid || now_ms >= cache->renew_ms);
     cache->fetching |= *ret_fetch;

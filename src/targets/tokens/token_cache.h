@@ -18,11 +18,11 @@
 #include <stdint.h>
 
 enum {
-    TOKEN_SECONDS = 3600, /* Of a token that does not say how long it is valid. */
+    TOKEN_SECONDS = 3600, /* The lifetime of a token that does not state its own. */
     TOKEN_SECONDS_MAX = 24 * 3600,
 };
 
-/* Zeroed: there is no token. */
+/* A zeroed cache has no token. */
 struct token_cache {
     char *header; /* "authorization: Bearer ..."; NULL: none. */
     bool fetching;
@@ -30,9 +30,9 @@ struct token_cache {
     /* Private. */
     uint64_t renew_ms;
     uint64_t expires_ms;
-    uint64_t fetch_ms;       /* No fetch before; 0: at once. */
-    uint64_t backoff_ms;     /* 0: the last fetch succeeded. */
-    uint64_t next_refuse_ms; /* A refusal before does not count. */
+    uint64_t fetch_ms;   /* The earliest time for the next fetch; 0: at once. */
+    uint64_t backoff_ms; /* The wait after the last failed fetch; 0: the last fetch succeeded. */
+    uint64_t next_refuse_ms; /* A refusal before this time does not drop the token. */
 };
 
 enum token_state {
@@ -44,17 +44,18 @@ enum token_state {
 /* Decides about a request that needs a token. Sets *ret_fetch if the caller must begin a fetch
  * now. */
 enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms, bool *ret_fetch);
-/* A fetch has brought a token that is valid for so many seconds. */
+/* Stores a fetched token that is valid for `seconds`. */
 void token_cache_put(struct token_cache *cache, struct slice token, uint64_t seconds,
                      uint64_t now_ms);
 void token_cache_fail(struct token_cache *cache, uint64_t now_ms);
 
-/* A server has refused a request with this header. Returns whether another attempt with
- * token_cache_use() is worthwhile: the token is dropped, or is another one already. A server that
- * refuses every token does not cause a fetch for each request. */
+/* Notes that a server has refused a request with this header. Returns whether another
+ * attempt with token_cache_use() is worthwhile, because the token is now dropped or was
+ * already replaced. Drops are limited, so a server that refuses every token does not cause
+ * a fetch for each request. */
 bool token_cache_refused(struct token_cache *cache, const char *header, uint64_t now_ms);
 
-/* Frees the token; the cache is as new, also if a fetch was under way. */
+/* Frees the token and resets the cache, even if a fetch was under way. */
 void token_cache_close(struct token_cache *cache);
 
 #endif

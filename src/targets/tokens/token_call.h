@@ -8,7 +8,7 @@
 enum { TOKEN_CALL_LINES = 5, TOKEN_ANSWER_BYTES_MAX = 64 * 1024 };
 
 struct token_call {
-    struct http_call call; /* done() finds this struct by it. */
+    struct http_call call; /* The call, from which done() finds this struct. */
     struct encoder answer;
 
     /* Private. */
@@ -16,8 +16,8 @@ struct token_call {
     struct curl_slist lines[TOKEN_CALL_LINES];
 };
 
-/* Initialises a zeroed call. It may go out whoever leads, and otherwise follows `rules`, which are
- * copied. */
+/* Initialises a zeroed call. It follows `rules`, which are copied, but ignores their
+ * allows(): a token may be fetched whichever node leads. */
 void token_call_open(struct token_call *call, struct curl_loop *loop,
                      const struct http_rules *rules, struct resolver *resolver,
                      http_call_done done);
