@@ -33,4 +33,5 @@ def test_the_counters_of_the_dashboard_and_the_alerts_exist_before_they_count(cl
     assert all(re.match(r"postoffice_http_\w+_bucket", key) for key in deliver(leader))
     successor = cluster.followers()[0]
     cluster.make_leader(successor)
-    assert all(re.match(r"postoffice_(http|publisher)_\w+_bucket", key) for key in deliver(successor))
+    histograms = r"postoffice_(http|publisher)_\w+_bucket"
+    assert all(re.match(histograms, key) for key in deliver(successor))
