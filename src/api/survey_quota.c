@@ -86,7 +86,8 @@ bool survey_offer_quota(struct survey *survey, struct trouble_entry *entry)
     const struct topic *topic = catalog_topic(survey->service->parts.catalog, offer->topic_id);
     if (topic == NULL || offer->settled_bytes < list->holder.bytes)
         return false;
-    /* A block is packed again only when a quarter of it is removed. */
+    /* A quota frees little in compressed blocks, which are repacked only once a quarter of
+     * a block is removed. */
     const struct store_packing *packing = &service_statistics(survey->service)->packing;
     if (offer->settled_bytes < (packing->block_bytes + packing->saved_bytes) / 3)
         return false;

@@ -23,7 +23,8 @@ struct definition {
      * existing publisher keeps its stored one. */
     char *missing;
     const char *missing_field;
-    json_t *unread; /* Maps the fields of all such credentials to their descriptions, or is NULL. */
+    /* The fields of all unresolved credentials, each with its description; or NULL. */
+    json_t *unread;
     char *earlier_key; /* The key of "moved_from", or NULL. */
     /* The files that it refers to, as {"field", "path", "mark", "changed_ms"}, or NULL. */
     json_t *files;

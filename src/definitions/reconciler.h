@@ -16,7 +16,7 @@
 #include "storage/apply/applied.h"
 
 struct reconciler {
-    const char *path; /* NULL: no file is given, and nothing happens. */
+    const char *path; /* The definitions file; NULL: there is none, and nothing happens. */
     struct http_server *server;
     uv_timer_t timer; /* Starts the next request or the next attempt. */
     uv_work_t work;   /* Reads the file, or compares it with the cluster. */

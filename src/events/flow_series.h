@@ -31,7 +31,7 @@ struct flow_record {
 struct flow_ring {
     struct flow_record *records; /* The records, which the ring owns. */
     uint32_t capacity;
-    uint64_t total; /* Records ever written; the newest has this number. */
+    uint64_t total; /* The number of records ever written, which is also the newest one's number. */
 };
 
 struct flow_track;

@@ -24,7 +24,7 @@ struct rebuild_parts {
     const struct data_dir *dir;
     uint32_t node_id;
     uint64_t map_bytes;               /* The size of the store's memory map. */
-    const struct address_file *known; /* Whom to ask besides the log's members. */
+    const struct address_file *known; /* The addresses to ask besides those of the log's members. */
     struct join_url join;
     const struct session_keys *keys; /* The keys for a token to the API at `join`. */
     bool rejoin; /* A node that was removed before this start joins again, empty. */

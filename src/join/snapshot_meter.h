@@ -6,7 +6,7 @@
 #include "src/replication/peers.h"
 
 struct snapshot_meter {
-    _Atomic uint64_t began_ms; /* 0: the copy has not begun. */
+    _Atomic uint64_t began_ms; /* When the copy began; 0: it has not begun. */
     _Atomic uint64_t bytes;
     _Atomic uint64_t about; /* Estimated total; 0: not known yet. */
 };

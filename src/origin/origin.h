@@ -29,7 +29,7 @@ enum {
 
 enum origin_action {
     ORIGIN_LIST, /* GET `url` into `answer`; then origin_listed(). */
-    ORIGIN_READ, /* Read the keys of `key`; then origin_known(). */
+    ORIGIN_READ, /* Read the stored keys of the host `key`; then origin_known(). */
     /* Publish each message of `entry` that has neither `published` nor a `problem`, and set
      * one of the two; then origin_published(). */
     ORIGIN_PUBLISH,
@@ -48,9 +48,9 @@ struct origin {
 
     /* The status for users. */
     uint64_t next_poll_ms;
-    uint32_t failures;                  /* Polls that failed in a row. */
-    uint32_t waiting;                   /* Entries that stayed at the host. */
-    uint64_t recovered;                 /* Messages published. */
+    uint32_t failures;  /* Polls that failed in a row. */
+    uint32_t waiting;   /* The entries that could not be published, and stayed at the host. */
+    uint64_t recovered; /* The number of messages published. */
     char last_error[ORIGIN_ERROR_SIZE]; /* The error of the last poll; empty: none. */
 
     /* The arguments and results of the actions. */

@@ -35,7 +35,7 @@ struct origin_list {
     size_t message_bytes_max;
 };
 
-/* Borrows the answer and `origin`. */
+/* Begins to read a list. It borrows `answer` and `origin`. */
 struct origin_list origin_list_of(struct slice answer, const uint8_t *origin,
                                   size_t message_bytes_max);
 /* Reads the next entry, whose texts borrow from the answer or live in the arena. Returns false at

@@ -42,7 +42,8 @@ const char *watermarks_reason(const struct writer_statistics *now, const struct 
 const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t file_bytes,
                                   const struct watermarks *limits);
 
-/* Return the bytes of the store that are in use, and how many more --max-store-bytes allows. */
+/* These return the bytes of the store that are in use, and how many more --max-store-bytes
+ * allows. */
 uint64_t watermarks_used(const struct writer_statistics *now);
 uint64_t watermarks_store_room(const struct writer_statistics *now,
                                const struct watermarks *limits);

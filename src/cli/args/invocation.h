@@ -20,7 +20,7 @@ struct invocation_value {
     const struct flag *flag;
     const char *text; /* NULL for a switch. */
     uint64_t number;  /* The value of a FLAG_NUMBER. */
-    /* Holds `text` if a duration was given for a time. */
+    /* The memory for `text`, if an age such as 1h was converted to a time. */
     char time[TIME_TEXT_SIZE];
 };
 

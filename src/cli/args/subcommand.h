@@ -106,7 +106,7 @@ enum { FLAGS_MAX = 96 }; /* The most flags that one command can have. */
 unsigned subcommand_flags(const struct subcommand *command,
                           const struct flag *ret_flags[FLAGS_MAX]);
 
-extern const struct flag flag_help; /* Every command has it. */
+extern const struct flag flag_help; /* The flag --help, which every command has. */
 
 /* Returns the flag that has this name, or else the oldest that begins with it. Returns NULL if there
  * is none, or several are equally old. */

@@ -62,7 +62,7 @@ struct client_request {
     const char *path;
     struct slice body;           /* The request's body, which may be empty. */
     const char *type;            /* The content type; NULL: application/json. */
-    const char *idempotency_key; /* NULL: none. */
+    const char *idempotency_key; /* The idempotency key; NULL: none. */
     /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object with
      * `data` is a failure, so that it is not mistaken for an empty result. */
     bool any_body;

@@ -7,7 +7,7 @@
 
 struct client_pool;
 
-/* Takes the same flags as client_new(). */
+/* Creates a pool from the same flags as client_new(). */
 struct client_pool *client_pool_new(const struct invocation *invocation);
 void client_pool_free(struct client_pool *pool);
 

@@ -10,7 +10,8 @@
 
 struct event_wait;
 
-/* Copies `path`, which includes the query, and borrows the client. Never returns NULL. */
+/* Starts waiting for events. It copies `path`, which includes the query, and borrows the
+ * client. Never returns NULL. */
 struct event_wait *event_wait_new(const struct client *client, const char *path);
 void event_wait_free(struct event_wait *wait); /* NULL is fine. */
 

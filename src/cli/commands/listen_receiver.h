@@ -11,11 +11,13 @@
 #include "http/wire/head.h"
 #include "src/targets/request/signature.h"
 
-enum { RECEIVER_REMEMBERED = 65536 }; /* Older requests are forgotten. */
+/* The number of requests that are remembered to recognise duplicates. */
+enum { RECEIVER_REMEMBERED = 65536 };
 
 struct listen_receiver {
-    struct signer *signer;                     /* NULL: signatures are not checked. */
-    struct signature_key keys[SIGNATURE_KEYS]; /* Only the first is used. */
+    struct signer *signer; /* NULL: signatures are not checked. */
+    /* The signing keys, of which only the first is used. */
+    struct signature_key keys[SIGNATURE_KEYS];
     unsigned status;         /* The status for `status_percent` of the requests. */
     unsigned status_percent; /* The other requests get 200. */
     bool shows_all_headers;

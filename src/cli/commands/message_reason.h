@@ -1,4 +1,4 @@
-/* message_reason.h - words the explanation of a delivery for a terminal. Thread: main. */
+/* message_reason.h - writes the explanation of a delivery for a terminal. Thread: main. */
 #ifndef POSTOFFICE_CLI_MESSAGE_REASON_H
 #define POSTOFFICE_CLI_MESSAGE_REASON_H
 

@@ -14,7 +14,7 @@
 
 struct json_values {
     struct json_scan scan;
-    struct json_scan list; /* Scans the current list. */
+    struct json_scan list; /* The scan of the current list. */
     bool whole_lists;      /* A list is one message. */
     bool in_list;
 };

@@ -14,7 +14,7 @@ bool send_is_json(struct slice text);
 /* Exits with a usage error unless the argument PAYLOAD is JSON. */
 void send_check_payload(const struct invocation *invocation, const char *payload);
 
-/* --attribute and --key. */
+/* The flags --attribute and --key. */
 extern const struct flag send_message_flags[];
 
 /* The result of a request after its retries. */

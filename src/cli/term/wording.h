@@ -16,7 +16,8 @@ void wording_add(struct encoder *out, struct slice text);
 /* Rewords a text only if the whole text is a listed phrase. So it is safe for text that a
  * user wrote. */
 const char *wording_of(const char *text);
-/* Append the `cause` of a host's trouble, in a few words or as a sentence. They do not escape. */
+/* These append the `cause` of a host's trouble, in a few words or as a sentence. The text
+ * is not escaped. */
 void wording_add_cause(struct encoder *out, const char *cause);
 void wording_add_cause_sentence(struct encoder *out, const char *cause, const char *host);
 /* Rewords a string member in place, if there is one. */

@@ -44,7 +44,7 @@ struct breaker {
     bool changed; /* The circuit has changed since breaker_take_change(). */
 };
 
-/* Continues with the state from the log, which is copied. */
+/* Initialises the breaker with the circuit's state from the log, which is copied. */
 void breaker_init(struct breaker *breaker, const struct circuit *circuit);
 /* Frees what the breaker owns. */
 void breaker_release(struct breaker *breaker);

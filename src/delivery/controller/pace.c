@@ -258,7 +258,8 @@ void pace_refused(struct pace *pace, const struct paced_request *request, uint64
     else
         refuse_paced(pace, request, run);
     double last_ms = (double)(request->number + 1 == pace->sent ? request->sent_ms : now_ms);
-    /* The refused request has used nothing up, so a low rate need not wait a whole interval. */
+    /* A refused request uses none of the target's limit, so at a low rate the next one need
+     * not wait a whole interval. */
     pace->next_ms = pace_backs_off(pace)
                         ? last_ms + pace->wait_ms
                         : fmin(next_after(pace, last_ms, now_ms), last_ms + RAMP_MS / 2.0);

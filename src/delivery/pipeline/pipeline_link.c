@@ -88,7 +88,8 @@ bool link_is_busy(const struct pipeline *pipeline)
            (pipeline->slots.by_state[SLOT_SENDING] > 0 || pipeline->link.beat == BEAT_SENT);
 }
 
-/* The new target may be the old centre, restored at another address. */
+/* The head keeps `continues`, because the new target may be the old centre, restored at
+ * another address. */
 void link_reset(struct pipeline *pipeline)
 {
     struct link_head *head = &pipeline->link.head;
@@ -117,7 +118,7 @@ uint64_t link_hold_ms_max(const struct pipeline *pipeline)
 static bool is_idle(const struct pipeline *pipeline)
 {
     const struct feed *feed = &pipeline->feed;
-    /* The last messages may have been removed before their turn. */
+    /* The second case covers last messages that were removed before they were sent. */
     bool has_all = feed->next > feed->last_position ||
                    (pipeline_waits_for_messages(pipeline) && feed->ahead.count + feed->grants == 0);
     return pipeline->slots.used == 0 && pipeline->order.waits == 0 && has_all &&
@@ -296,7 +297,7 @@ static void beat_failed(struct pipeline *pipeline, const struct attempt *attempt
 void link_beat_ended(struct pipeline *pipeline, const struct target_result *result, uint64_t now_ms)
 {
     pipeline->link.beat = BEAT_NONE;
-    /* The next one gets a new connection, or another poll. */
+    /* Repeat the beat at once, over a new connection or for another poll. */
     if (result->end == TARGET_STALE || (result->end != TARGET_ATTEMPTED && !link_beats(pipeline)))
         pipeline->link.sent_ms = 0;
     if (result->end != TARGET_ATTEMPTED)

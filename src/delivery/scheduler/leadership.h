@@ -42,7 +42,7 @@ void leadership_read_done(struct leadership *leadership, const struct delivery_r
 /* Takes the result of a request, and returns what to log about the target. */
 enum failure_event leadership_report(struct leadership *leadership,
                                      const struct target_result *result, uint64_t now_ms);
-/* As scheduler_wake(). */
+/* Calls scheduler_wake(). */
 bool leadership_wake(struct leadership *leadership, uint32_t publisher_id, uint64_t now_ms);
 
 /* ---- The log ---- */

@@ -22,7 +22,8 @@ static int compare(const void *a, const void *b)
     return order != 0 ? order : (first > second) - (first < second);
 }
 
-/* inet_pton() refuses 192.168.001.010, and the name would then get another address from DNS. */
+/* Removes leading zeros, as in 192.168.001.010. inet_pton() would refuse that address, and
+ * the name would get another one from DNS. */
 static void remove_leading_zeros(char *address)
 {
     char *to = address;

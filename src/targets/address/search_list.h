@@ -8,7 +8,7 @@
 
 #include "base/slice.h"
 
-enum { SEARCH_DOMAINS = 32 }; /* As many as Kubernetes allows. */
+enum { SEARCH_DOMAINS = 32 }; /* The most search domains that Kubernetes allows. */
 
 struct search_list {
     char domains[SEARCH_DOMAINS][NAME_SIZE];

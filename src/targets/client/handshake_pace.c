@@ -2,8 +2,9 @@
 
 #include <sys/param.h>
 
-/* Each late handshake adds LATE_MS, so it takes a hundred a second to keep the threads taking turns.
- * LATE_MS_MAX bridges a busy server's pauses. */
+/* Each late handshake makes the threads take turns for LATE_MS longer, so a hundred a
+ * second keep them doing so. Up to LATE_MS_MAX can build up, to bridge a busy server's
+ * pauses. */
 enum { LATE_MS = 10, LATE_MS_MAX = 500 };
 
 void handshake_pace_init(struct handshake_pace *pace)

@@ -112,7 +112,7 @@ const char *http_exchange_proxy_text(struct http_exchange *exchange, enum reques
                                      long refusal)
 {
     const char *name = exchange->rules->proxy->name;
-    /* Proxies use both statuses for both causes. */
+    /* Proxies use either status both for wrong credentials and for a denied target. */
     if (refusal == 407 || refusal == 403)
         return say(
             exchange,

@@ -25,7 +25,8 @@ static void on_timer(uv_timer_t *timer)
     timeouts->at_ms = 0;
     while ((due = timer_heap_take(&timeouts->heap, clock_ms())) != NULL) {
         timeouts->expired(due);
-        if (clock_us() >= until_us) { /* A thousand requests that began together expire together. */
+        /* Limit the work in one turn, because a thousand requests may expire together. */
+        if (clock_us() >= until_us) {
             timeouts->at_ms = 1;
             uv_timer_start(timer, on_timer, 1, 0); /* A delay of 0 would run in this same turn. */
             return;

@@ -7,8 +7,9 @@
 #include <openssl/evp.h>
 
 enum {
-    SHORTEST = sizeof SECRET_MASK, /* A secret of this length is hidden where it is a whole word. */
-    LONG = 8,                      /* A secret of this length is hidden even within a word. */
+    /* A secret of at least this length is hidden where it is a whole word. */
+    SHORTEST = sizeof SECRET_MASK,
+    LONG = 8, /* A secret of at least this length is hidden even within a word. */
 };
 
 void echo_mask_begin(struct echo_mask *mask, struct slice response)

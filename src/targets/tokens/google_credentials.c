@@ -126,7 +126,7 @@ static void add_base64(struct encoder *out, struct slice bytes)
     size_t from = out->length;
     uint8_t *to = encoder_extend(out, (bytes.length + 2) / 3 * 4 + 1);
     EVP_EncodeBlock(to, bytes.data, (int)bytes.length);
-    out->length--; /* The NUL. */
+    out->length--; /* Drop the NUL. */
     while (out->length > from && out->data[out->length - 1] == '=')
         out->length--;
     for (size_t i = from; i < out->length; i++) {

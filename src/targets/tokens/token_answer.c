@@ -76,7 +76,8 @@ static struct slice words_of(struct slice body, struct arena *arena)
     return is_plain_line(body) ? body : slice_of(NULL, 0);
 }
 
-/* The code is in {"error": "invalid_client"}, or in Google's {"error": {"status": ...}}. */
+/* Writes why there is no token. The error's code is in {"error": "invalid_client"}, or in
+ * Google's {"error": {"status": ...}}. */
 static void explain(struct token_answer *answer, const struct attempt *attempt, struct slice body,
                     struct slice secret, struct arena *arena)
 {
@@ -146,7 +147,8 @@ static uint64_t expiry_of(struct slice token, struct arena *arena)
     return claim.span.length > 0 && json_value_u64(&claim, &seconds) ? seconds : 0;
 }
 
-/* GKE's metadata server explains a refusal in several long lines of text. */
+/* Cuts a plain text down to its first line. GKE's metadata server explains a refusal in
+ * several long lines. */
 static struct slice shorten_plain_text(struct slice body)
 {
     struct slice line = slice_of(body.data, 0);
