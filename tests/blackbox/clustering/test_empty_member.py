@@ -8,7 +8,9 @@ import pytest
 from node import free_port, run_program, wait_until
 from steps.process import lives
 
-OF_THE_NODE = {"/api/session", "/api/health", "/api/cluster", "/api/events", "/api/backup"}
+OF_THE_NODE = {
+    f"/api/{name}" for name in ("session", "health", "cluster", "events", "backup", "log-level")
+}
 
 
 @pytest.mark.sanitize
