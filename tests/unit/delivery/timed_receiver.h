@@ -26,6 +26,7 @@ struct timed_receiver {
     uint32_t queue;         /* Or TIMED_ENDLESS. */
     uint32_t flaky_percent; /* Refused whatever their rate. */
     uint32_t hang_percent;
+    uint32_t quick_percent; /* The share of requests that succeed within 0.3 seconds. */
     bool is_unreachable;
     bool is_down;         /* Every message is poison. */
     uint32_t takes_max;   /* It is down once it has taken so many. */

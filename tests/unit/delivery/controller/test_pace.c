@@ -408,6 +408,25 @@ static void test_a_slow_target_with_uneven_responses_keeps_its_window(void **sta
     trial_close(&trial);
 }
 
+/* A target may ignore some types of events, and respond to those at once. */
+static void test_a_slow_target_with_some_quick_responses_keeps_its_window(void **state)
+{
+    int count = 0;
+    (void)state;
+    for (uint32_t percent = 10; percent <= 70; percent += 20) {
+        struct trial trial;
+        begin(&trial, (struct timed_receiver){.line_ms = 200});
+        run_for(&trial, 10);
+        trial.receiver.line_ms = 22000;
+        trial.receiver.work_ms = 4000;
+        trial.receiver.quick_percent = percent;
+        run_for(&trial, 120);
+        count += !holds(&trial, 7200, WINDOW / (0.26 * (100 - percent) + 0.002 * percent), 0.95);
+        trial_close(&trial);
+    }
+    assert_int_equal(count, 0);
+}
+
 static bool has_scaled(struct timed_receiver receiver, uint32_t max_in_flight)
 {
     struct trial trial;
@@ -452,6 +471,7 @@ int main(void)
         cmocka_unit_test(test_a_target_that_becomes_slow_under_any_load_keeps_the_first_window),
         cmocka_unit_test(test_one_quick_response_of_a_slow_target_costs_no_window),
         cmocka_unit_test(test_a_slow_target_with_uneven_responses_keeps_its_window),
+        cmocka_unit_test(test_a_slow_target_with_some_quick_responses_keeps_its_window),
         cmocka_unit_test(test_concurrency_counts_as_a_help_only_with_enough_workers),
         cmocka_unit_test(test_a_throttle_leaves_no_message_behind),
         cmocka_unit_test(test_a_high_rate_is_found_soon),
