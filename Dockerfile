@@ -1,5 +1,6 @@
 # What runs is one binary, the libraries that it is linked with, and certificates: no
 # shell, no package manager.
+# Building with --platform linux/arm64 on an emulated processor takes 15 to 40 minutes.
 ARG BASE=debian:trixie-slim
 FROM $BASE AS build
 WORKDIR /postoffice

@@ -1,6 +1,9 @@
 /* closings.h - limits how many https connections are closed after failure statuses, because
  * each closing costs a new handshake; without I/O.
  *
+ * A first burst may close as many as the rate allows in a second. Lingering connections (linger.h)
+ * do not count.
+ *
  * Publishers that keep failing take turns, and together use half of the rate. That leaves the rest
  * to those that fail for the first time. Times are milliseconds that never run back.
  * Thread: any. */

@@ -13,12 +13,13 @@
  *
  * A TCP keep-alive checks a lingering connection every five seconds. A request can still be lost if
  * servers with different timeouts share a name, or if a server reloads or vanishes just before it.
- * A pod that has left its Service also still gets requests, for up to two minutes. Any failure
- * closes that connection and costs the message a retry, so these requests take no lingering one:
+ * With a vanished server, the retry comes only after seconds_timeout. A pod that has left its
+ * Service also still gets requests, for up to two minutes. Any failure closes that connection and
+ * costs the message a retry. These requests take no lingering connection:
  *
  * - those of links, and of publishers with at_most_once;
- * - a message's last attempt, and one that expires within seconds_timeout plus twice
- *   retry_max_seconds;
+ * - a message's last attempt, and any attempt of a message that expires within seconds_timeout plus
+ *   twice retry_max_seconds;
  * - those that a failing pod's status could settle: deletions, and those of publishers with
  *   success_statuses, or with dead_statuses other than 410;
  * - those through a proxy or `postoffice forward`, to Pub/Sub, or over HTTP/2.
@@ -29,10 +30,11 @@
  * An idle connection occupies a place at its server. A new connection therefore first closes the
  * oldest lingering one at its address and port, whatever that one's host name. Many names at one
  * address gain little for that reason, and neither does a target with exactly constant gaps between
- * its messages. A server that allows exactly max_in_flight connections may see the close too late,
- * and refuse an attempt. If a new connection fails or gets no answer for 1.5 seconds, further idle
- * ones are closed. After that, or after a lost request, the host's connections do not linger for an
- * hour.
+ * its messages. Both still resume their TLS sessions.
+ *
+ * A server that allows exactly max_in_flight connections may see the close too late, and refuse an
+ * attempt. If a new connection fails or gets no answer for 1.5 seconds, further idle ones are
+ * closed. After that, or after a lost request, the host's connections do not linger for an hour.
  *
  * Times are milliseconds that never run back; `since_ms` is when a connection became idle.
  * Thread: any; plain data. */
