@@ -28,8 +28,8 @@ struct timeouts {
 
 enum activity { IDLE, RECEIVING, WAITING, SENDING };
 
-/* Returns whether the activity that began at `since_ms` has taken too long. `bytes` have arrived so
- * far, or are to be sent. */
+/* Returns whether the activity that began at `since_ms` has taken too long. `bytes` is how much
+ * of the request has arrived so far, or how much of the answer is to be sent. */
 bool timeouts_expired(const struct timeouts *timeouts, enum activity activity, uint64_t since_ms,
                       uint64_t now_ms, size_t bytes);
 

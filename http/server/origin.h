@@ -1,14 +1,16 @@
 /* origin.h - refuses requests that a foreign web page has caused.
  *
  * Any page can make a browser send a request to any address, including a node on the visitor's
- * loopback, which may need no token. A page cannot choose these two headers:
+ * loopback, which may need no token. But a page cannot choose the following headers.
  *
- * - A browser adds Origin (RFC 6454, section 7) to requests that change something, and newer
- * ones add Sec-Fetch-Site. Another site than Host is refused unless cors.h admits it. Programs send
- * neither header. A change with the web admin's cookie needs one of them.
- * - Host shows DNS rebinding, where the page's own name leads to loopback. A node on loopback
- * without tokens refuses such names, also for reads, because the browser would let the page read
- * the answer.
+ * Origin (RFC 6454, section 7) names the page's site. Browsers add it to requests that change
+ * something, and newer ones add Sec-Fetch-Site. A request from a site other than its Host is
+ * refused, unless cors.h admits that site. Programs send neither header. A change that uses the
+ * web admin's cookie must have one of the two.
+ *
+ * Host reveals DNS rebinding, where the page's own name resolves to loopback. A node on loopback
+ * without tokens refuses such names. It does so even for reads, because the browser would let
+ * the page read the answer.
  *
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_ORIGIN_H

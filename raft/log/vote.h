@@ -39,8 +39,9 @@ struct vote {
     /* This node's random part of the log id (bootstrap.h); 0: it started alone, or was
      * restored. After `postoffice recover` it is the log id of the former cluster. */
     uint64_t nonce;
-    /* The longest time for which a leader may rely on this node not voting: an election timeout,
-     * which may have been longer before a restart. 0: not recorded. */
+    /* For how long this node has promised not to vote after it answers a leader; 0: not
+     * recorded. It is an election timeout. It is stored because the node may restart with a
+     * shorter timeout, and must still keep its promise. */
     uint32_t promise_ms;
 };
 

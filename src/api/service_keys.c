@@ -72,7 +72,7 @@ void service_watch_keys(struct service *service)
     read->then = take_count;
     service->keys.used = false;
     service->keys.reading = true;
-    /* Read the last commit. Forcing a new one for each count would be most of what a quiet
-     * node writes. */
+    /* Count in the store's last commit. If each count forced a new commit, those commits would
+     * be most of a quiet node's disk writes. */
     service_read_behind(read, 0);
 }

@@ -24,8 +24,9 @@ static int remove_part(struct store *store, struct topic_state *topic, const str
 static int carry_out(struct store *store, struct topic_state *topic, const struct room *room,
                      struct command_result *result, struct error *error)
 {
-    /* `needed` is restored below. Dropping settles deliveries, which would shrink it, but only
-     * those of messages that are removed anyway. */
+    /* Save `needed`, and restore it below. Dropping a message settles its deliveries, which
+     * shrinks `needed`. That is unnecessary here, because the dropped messages are removed
+     * anyway. */
     const struct ranges needed = topic->row.needed;
     int rc = replays_count_missed(store, topic, room->messages, room->count, error);
     if (rc == 0)

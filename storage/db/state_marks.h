@@ -33,8 +33,9 @@ static inline bool state_marks_passes(uint64_t from, uint64_t index)
     return (index - 1) / STATE_MARK_EVERY * STATE_MARK_EVERY >= from;
 }
 
-/* Records that the state had this hash from entry `from` until just before entry `index`. Entries
- * without commands are not applied, so marks may lie in between. */
+/* Sets the marks that lie from `from` up to, but not including, `index`. The state had `hash` at
+ * all those entries. There can be several such entries, because entries without commands are not
+ * applied. */
 void state_marks_pass(struct state_marks *marks, uint64_t from, uint64_t index,
                       struct state_hash hash);
 

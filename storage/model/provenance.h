@@ -44,7 +44,8 @@ uint64_t provenance_public_space(const struct provenance *provenance,
 /* Returns when the message was published, here or at its origin. */
 uint64_t message_published_ms(const struct message *message);
 
-/* Returns whether this is the message's origin id, or its public id where it was published. */
+/* Returns whether `id_space` and `id` name this linked message. They may be its origin id, or
+ * the public id that it has in the cluster where it was published. */
 bool provenance_has_id(const struct provenance *provenance, const struct message *message,
                        uint64_t id_space, uint64_t id);
 /* Returns whether `site` is one of the names in `origin`, or several of them in a row. */

@@ -1,8 +1,8 @@
-/* wording.h - puts the node's sentences into the manual's words.
+/* wording.h - replaces the source's terms in the node's sentences with those of the manual.
  *
- * JSON and piped output keep their words. Terminals and the web admin replace the phrases
- * that ui/src/words/wording.json lists. Add nothing to that table: give a new sentence the
- * manual's words where it is made. Thread: main. */
+ * The terminal and the web admin replace the phrases that ui/src/words/wording.json lists. JSON
+ * and piped output stay unchanged. Do not add to that list: write a new sentence in the manual's
+ * terms from the start. Thread: main. */
 #ifndef POSTOFFICE_CLI_WORDING_H
 #define POSTOFFICE_CLI_WORDING_H
 

@@ -106,8 +106,8 @@ static bool may_cost_message(const struct attempt *error, const struct publisher
     return options->guarantee == AT_MOST_ONCE && attempt_may_have_arrived(error);
 }
 
-/* Returns whether the waits between probes keep growing. They do if no message can be to
- * blame, or if each probe may make a message ambiguous. */
+/* Returns whether the waits between probes keep growing. They do for a link, if the last attempt
+ * got no connection (so no message is to blame), or if each probe may make a message ambiguous. */
 static bool backs_off(const struct attempt *error, const struct publisher_options *options)
 {
     return options->type == PUBLISHER_LINK || attempt_had_no_connection(error) ||

@@ -4,7 +4,9 @@
 
 enum {
     HOLD_MS = 18 * 1000,
-    RAMP_MS = 8 * 1000, /* The time from the end of HOLD to the knee, and the longest backoff. */
+    /* How long RAMP takes to double the base rate (pace.h). It is also the longest wait between
+     * two requests during a backoff. */
+    RAMP_MS = 8 * 1000,
     REST_MS = 300 * 1000,
     CATCH_UP_MS = 4, /* A request that is at most this late does not delay the next one. */
     MANY = 12,       /* The number of requests that is enough to draw a conclusion. */
@@ -56,8 +58,9 @@ static double advance(const struct pace *pace, const struct paced_request *reque
 
 double pace_rate(const struct pace *pace, uint64_t now_ms)
 {
-    /* During a backoff, allow four requests per wait. A refusal returns quickly and
-     * restores the whole wait, whereas a success may take long to return and end it. */
+    /* During a backoff, allow four requests in each `wait_ms`. If the target still refuses, that
+     * shows quickly, and the full wait applies again. A success ends the backoff, but its
+     * response may be slow to come. */
     if (pace_backs_off(pace))
         return fmin(4000 / pace->wait_ms, pace->base != 0 ? pace->base : RATE_MAX);
     return pace->base == 0 ? 0 : pace->base + added_rate(pace, now_ms);
@@ -291,8 +294,9 @@ double pace_rate_to_explain(const struct pace *pace, const struct paced_request 
      * no evidence of a limit on concurrency. */
     if (pace->base == 0 && request->older <= 1 && request->pause_ms != 0)
         return 0;
-    /* On the ramp the pace itself explains a refusal, so a pool must explain a higher rate.
-     * A pool of one worker can be recognised even if no rate is known. */
+    /* During RAMP, the rising rate is enough to explain a refusal. So blame a limit on
+     * concurrency only if that limit allows more than the proven rate. A limit of one request at
+     * a time can be recognised even if no rate is known. */
     return fmax(pace->proven * (is_on_ramp(pace, request->sent_ms) ? 1.1 : 0.8),
                 request->older == 1 ? RATE_MIN : 0);
 }

@@ -1,6 +1,6 @@
-/* Open messages that were erased. The store has settled them, so their slots end without an outcome.
- * A request that has gone out is waited for, so that the next message of its key does not overtake
- * it. */
+/* Handles messages that are erased while they are open. The store has already settled them, so
+ * their slots end without an outcome. If a request has gone out, the slot first waits for its
+ * result, so that the next message of its key cannot overtake it. */
 #include "pipeline_internal.h"
 
 #include "storage/model/attempt.h"

@@ -180,8 +180,8 @@ static uint64_t plan_beat(struct pipeline *pipeline, bool stopped, uint64_t now_
     return may_beat ? due_ms : 0;
 }
 
-/* While messages wait, the position of the first is not known. The beat then sets `again`,
- * which makes the centre ignore `next`. */
+/* Builds a beat. While messages are waiting, the position of the first one is not known here. So
+ * the beat sets `again`, which tells the centre to ignore the position in `next`. */
 void link_send_beat(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
 {
     bool idle = is_idle(pipeline);

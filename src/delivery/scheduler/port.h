@@ -36,8 +36,8 @@ struct delivery_port {
     struct demand (*demand)(void *context, uint32_t publisher_id,
                             const struct publisher_options *options, struct slice topic);
     void (*send)(void *context, const struct delivery_send *send);
-    /* Takes back those requests of a publisher, or of all if it is 0, that have not gone out. Their
-     * permits are revoked already. They may be reported before this returns. */
+    /* Takes back the requests that have not gone out, for one publisher (0: for all). Their
+     * permits are already revoked. Their results may be reported before this returns. */
     void (*recall)(void *context, uint32_t publisher_id);
     /* Ends the requests of a publisher, or of all if it is 0. Nothing is reported. */
     void (*cancel)(void *context, uint32_t publisher_id);

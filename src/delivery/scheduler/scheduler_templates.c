@@ -1,19 +1,23 @@
-/* Who may fill one more template: all results in flight share BOUND_FILLED_TEMPLATES.
+/* Decides which publishers may fill in another body template. The filled templates of all
+ * requests in flight share BOUND_FILLED_TEMPLATES bytes.
  *
- * A silent target keeps its results until the timeout. So the last parts of the memory are reserved
- * for targets that respond, and for publishers and topics that hold little. The topic counts most,
- * because a customer can have many publishers, and can let each respond once.
+ * A request to a silent target holds its memory until the timeout. So the last parts of the
+ * memory are reserved for targets that respond, and for publishers and topics that hold little.
+ * What the topic holds counts most, because a customer can have many publishers, and can let
+ * each target respond once.
  *
  * Publishers without a template never wait for this memory.
  *
- * Busy publishers take their memory back at once, and could keep the others out for ever. So those
- * with nothing in flight queue for a loan: one request from a part that nobody else uses. */
+ * Busy publishers reuse freed memory at once, and could keep the others out for ever. So a
+ * publisher with nothing in flight queues for a *loan*: memory for one request, from a reserve
+ * that only loans use. */
 #include "scheduler_internal.h"
 
 #include "base/bounds.h"
 
 enum {
-    /* The unit of the limits. The last eighth is left for users' tests. */
+    /* The limits below are in eighths of the memory. Deliveries get at most seven; the last is
+     * left for requests with which a user tests a target. */
     EIGHTH = BOUND_FILLED_TEMPLATES / 8,
     LOANS_BYTES = EIGHTH / 2,
     LITTLE_BYTES = 256 * 1024,
