@@ -1,6 +1,5 @@
-"""Each kind of publisher accepts the certificates that it did in 1.4.0, and no others."""
+"""Every kind of publisher accepts the same certificates."""
 
-import contextlib
 import ssl
 import subprocess
 
@@ -13,38 +12,36 @@ from steps.upgrade import wait_level
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
 
 NAME, ADDRESS, UNDERSCORE = "a.shop.localhost", "127.0.0.1", "a_b.shop.localhost"
-# The common names, the alternative names, and the hosts that the certificate is for: by OpenSSL's
-# rule, and by libcurl's.
+# The common names, the alternative names, and the hosts that the certificate is for.
 CERTIFICATES = [
-    (["other"], f"DNS:{NAME}", {NAME}, {NAME}),
-    (["other"], f"DNS:{NAME.upper()}", {NAME}, {NAME}),
-    (["other"], f"DNS:{NAME}.", set(), {NAME}),
-    (["other"], f"IP:{ADDRESS}", {ADDRESS}, {ADDRESS}),
-    (["other"], f"DNS:{ADDRESS}", set(), set()),
-    (["other"], "DNS:*.shop.localhost", {NAME}, {NAME, UNDERSCORE}),
-    (["other"], "DNS:*.shop.localhost.", set(), {NAME, UNDERSCORE}),
-    (["other"], "DNS:*.localhost,DNS:*.*.localhost,DNS:a.*.localhost,DNS:*", set(), set()),
-    (["other"], "DNS:a*.shop.localhost,DNS:.shop.localhost,DNS:shop.localhost", set(), set()),
-    (["other"], "", set(), set()),
-    ([NAME], "", {NAME}, {NAME}),
-    ([NAME + "."], "", set(), {NAME}),
-    ([NAME + ".other"], "", set(), set()),
-    (["*.shop.localhost"], "", {NAME}, {NAME, UNDERSCORE}),
-    ([NAME, "other"], "", {NAME}, set()),
-    ([NAME], "DNS:other", set(), set()),
-    ([NAME], "IP:10.0.0.5", {NAME}, set()),
-    ([NAME], "email:a@example.com", {NAME}, {NAME}),
-    ([ADDRESS], "", set(), {ADDRESS}),
-    ([ADDRESS], "email:a@example.com", set(), {ADDRESS}),
-    ([ADDRESS], "DNS:other", set(), set()),
-    ([ADDRESS], "IP:10.0.0.5", set(), set()),
-    (["other", ADDRESS], "", set(), {ADDRESS}),
-    ([ADDRESS, "other"], "", set(), set()),
-    (["*.0.0.1"], "", set(), set()),
+    (["other"], f"DNS:{NAME}", {NAME}),
+    (["other"], f"DNS:{NAME.upper()}", {NAME}),
+    (["other"], f"DNS:{NAME}.", {NAME}),
+    (["other"], f"IP:{ADDRESS}", {ADDRESS}),
+    (["other"], f"DNS:{ADDRESS}", set()),
+    (["other"], "DNS:*.shop.localhost", {NAME, UNDERSCORE}),
+    (["other"], "DNS:*.shop.localhost.", {NAME, UNDERSCORE}),
+    (["other"], "DNS:*.localhost,DNS:*.*.localhost,DNS:a.*.localhost,DNS:*", set()),
+    (["other"], "DNS:a*.shop.localhost,DNS:.shop.localhost,DNS:shop.localhost", set()),
+    (["other"], "", set()),
+    ([NAME], "", {NAME}),
+    ([NAME + "."], "", {NAME}),
+    ([NAME + ".other"], "", set()),
+    (["*.shop.localhost"], "", {NAME, UNDERSCORE}),
+    ([NAME, "other"], "", {NAME}),
+    ([NAME], "DNS:other", set()),
+    ([NAME], "IP:10.0.0.5", {NAME}),
+    ([NAME], "email:a@example.com", {NAME}),
+    ([ADDRESS], "", {ADDRESS}),
+    ([ADDRESS], "email:a@example.com", {ADDRESS}),
+    ([ADDRESS], "DNS:other", set()),
+    ([ADDRESS], "IP:10.0.0.5", set()),
+    (["other", ADDRESS], "", {ADDRESS}),
+    ([ADDRESS, "other"], "", set()),
+    (["*.0.0.1"], "", set()),
 ]
-# libcurl itself sends to the path /./.
-PATHS = {"libcurl": "./", "own authority libcurl": "./", "hidden path": ".netlify/"}
-KINDS = ["plain", "proxy", "own authority", "own certificate", *PATHS]
+# libcurl itself sends to a path with a dot.
+KINDS = ["plain", "libcurl", "proxy", "own authority", "own authority libcurl", "own certificate"]
 
 
 def certify(file, common_names, alternatives="", issuer=None, is_authority=False):
@@ -73,7 +70,7 @@ def context_of(certificate, *chain):
 def certificates(authority):
     return [
         certify(authority.place / f"row-{number}.pem", names, alternatives, authority.file)
-        for number, (names, alternatives, *_) in enumerate(CERTIFICATES)
+        for number, (names, alternatives, _) in enumerate(CERTIFICATES)
     ]
 
 
@@ -97,11 +94,10 @@ def attempt(request, new_node, authority):
     def run(context, host, **more):
         server = RawReceiver(answers(b"HTTP/1.1 204 No Content\r\n\r\n"), tls=context)
         request.addfinalizer(server.close)
-        url = f"https://{host}:{server.port}/" + PATHS.get(kind, "")
+        url = f"https://{host}:{server.port}/" + ("./" if "libcurl" in kind else "")
         made = node.publisher(url, **{**options, **more})
         return node.post(f"/api/publishers/{made['id']}/test").json()["data"]["test"]
 
-    run.kind = kind
     return run
 
 
@@ -112,25 +108,12 @@ def accepts(attempt):
 
 def test_a_certificate_is_for_the_hosts_in_the_table(attempt, certificates):
     differences = []
-    for (names, alternatives, by_openssl, by_libcurl), file in zip(CERTIFICATES, certificates):
+    for (names, alternatives, hosts), file in zip(CERTIFICATES, certificates):
         for host in NAME, ADDRESS, UNDERSCORE:
-            hosts = by_openssl if attempt.kind == "plain" and host != UNDERSCORE else by_libcurl
             if accepts(attempt(context_of(file), host)) != (host in hosts):
                 differences.append((names, alternatives, host))
     assert not differences, "\n".join(map(str, differences))
-    assert f"name '{NAME}'" in str(attempt(context_of(certificates[3]), NAME))
-
-
-def test_a_session_does_not_carry_a_name_to_a_plain_publisher(new_node, authority, tmp_path):
-    node = new_node(f"--target-ca={authority.file}", "--sender-threads=1")
-    node.topic()
-    context = context_of(certify(tmp_path / "box.pem", [ADDRESS], issuer=authority.file))
-    server = RawReceiver(answers(b"HTTP/1.1 204 No Content\r\n\r\n"), tls=context)
-    with contextlib.closing(server):
-        for path, is_accepted in (".netlify/", True), ("", False):
-            made = node.publisher(f"https://{ADDRESS}:{server.port}/{path}")
-            tried = node.post(f"/api/publishers/{made['id']}/test").json()["data"]["test"]
-            assert accepts(tried) == is_accepted
+    assert f"host name '{NAME}'" in str(attempt(context_of(certificates[3]), NAME))
 
 
 def test_the_right_name_excuses_neither_chain_nor_date(attempt, authority, tmp_path):
