@@ -3,8 +3,25 @@
 #include "http/json/body_fields.h"
 #include "http/routes/resources.h"
 #include "http/server/access_log.h"
+#include "http/server/server_internal.h"
 
-void log_level_get(struct request *request)
+/* A node that is behind may still accept a revoked token. So it catches up, and then checks the token
+ * again. If this returns false, the request waits or has been answered. */
+static bool is_current(struct request *request)
+{
+    const struct backend_result refusal = {
+        .code = ERR_UNAVAILABLE,
+        .detail = "This node cannot catch up with a leader. Restart it with --log-level."};
+    if (request_is_current(request))
+        return true;
+    if (request->is_readmitted)
+        request_fail_result(request, &refusal);
+    else
+        dispatch_readmit(request);
+    return false;
+}
+
+static void send_level(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     struct backend_status status = {0};
@@ -17,12 +34,20 @@ void log_level_get(struct request *request)
     request_data_send(request, &json, 200);
 }
 
+void log_level_get(struct request *request)
+{
+    if (is_current(request))
+        send_level(request);
+}
+
 void log_level_change(struct request *request)
 {
     static const char *const names[] = {"level", NULL};
     struct problem problem = {0};
     struct body_fields fields;
     uint32_t level = 0;
+    if (!is_current(request))
+        return;
     if (body_fields_scan_strict(&fields, request->body, names, &request->arena, &problem) &&
         !body_fields_choice(&fields, "level", logger_level_names, &level) &&
         body_fields_filled(&fields, "level") == NULL)
@@ -31,5 +56,5 @@ void log_level_change(struct request *request)
         return;
     access_log_level(request, (enum logger_level)level);
     logger_set_lowest((enum logger_level)level);
-    log_level_get(request);
+    send_level(request);
 }

@@ -8,9 +8,7 @@ import pytest
 from node import free_port, run_program, wait_until
 from steps.process import lives
 
-OF_THE_NODE = {
-    f"/api/{name}" for name in ("session", "health", "cluster", "events", "backup", "log-level")
-}
+OF_THE_NODE = {"/api/session", "/api/health", "/api/cluster", "/api/events", "/api/backup"}
 
 
 @pytest.mark.sanitize
