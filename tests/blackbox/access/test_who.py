@@ -140,7 +140,7 @@ def test_every_route_that_changes_has_its_line(boss, receiver):
     before, wanted = len(lines(boss, "change")), []
     operations = [each for each in openapi.load().operations if each.role != "none"]
     for operation in sorted(operations, key=lambda each: each.method == "DELETE"):
-        if operation.streams:
+        if operation.streams or operation.path == "/api/log-level":  # That has a line of its own.
             continue
         content_type, example = operation.bodies()[0]
         body = example if content_type in (None, "application/x-ndjson") else json.dumps(example)

@@ -58,7 +58,6 @@ def change(node, path, **options):
 # ---- The option ----
 
 
-@pytest.mark.quick
 @pytest.mark.sanitize
 @pytest.mark.parametrize("ordering", ["key", "strict"])
 def test_a_backlog_becomes_a_request_a_key_and_the_rest_is_explained(node, new_receiver, ordering):

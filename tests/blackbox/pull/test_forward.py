@@ -167,7 +167,7 @@ def test_it_waits_for_its_node_but_not_for_a_wrong_command(new_node, new_forward
     assert node.post("/api/tokens", {"name": "admin", "role": "admin"}).status == 201
     done = run_program("forward", f"--url={node.url}", "--token=po_wrong")
     assert done.returncode == 1 and "unknown" in done.stderr
-    for wrong in ("localhost:3000", "http://localhost/?a", "--max=0", "--interval=2d", "--wait=51"):
+    for wrong in ("localhost", "http://localhost/?a", "--max=0", "--interval=2d", "--wait=51"):
         assert run_program("forward", wrong, f"--url={node.url}").returncode == 2
 
 

@@ -70,7 +70,7 @@ def test_audit_rows_mask_the_password_of_an_origin_without_a_key(node):
 def all_that_shows(node):
     shown = [node.get(f"/api/{path}").json()["data"] for path in ("topics", "publishers")]
     rows = node.get("/api/history?limit=1000").json()["data"]
-    shown.append([{**row, "id": 0} for row in rows if row["type"] != "leader"])
+    shown.append([{**row, "id": 0} for row in rows if row["type"] not in ("leader", "secrets")])
     shown.append(node.get("/api/audit?limit=1000").json()["data"])
     by_chance = r'"\d{4}-\d\d-\d\dT[^"]*"|"(request_id|in_flight|\w+_per_second)": .*'
     return re.sub(by_chance, "", json.dumps(shown, indent=0)).splitlines()

@@ -1035,7 +1035,7 @@ export interface paths {
         head?: never;
         /**
          * Change the log level
-         * @description It applies only to the node that gets the request, and ends when that node restarts.
+         * @description It applies only to the node that gets the request, and ends when that node restarts. A node without a leader returns 503.
          */
         patch: operations["changeLogLevel"];
         trace?: never;
