@@ -25,6 +25,7 @@ void leadership_free(struct leadership *leadership)
     if (leadership == NULL)
         return;
     scheduler_free(leadership->scheduler);
+    encoder_close(&leadership->resumed);
     free(leadership);
 }
 
@@ -125,6 +126,7 @@ void leadership_lead(struct leadership *leadership, uint64_t now_ms)
     struct encoder command = {0};
     assert(leadership->phase == PHASE_IDLE);
     leadership->epoch++;
+    leadership->resumed.length = 0;
     leadership->phase = PHASE_TAKEOVER;
     if (catalog_identity(leadership->catalog)->id_spaces.count == 0)
         propose_init(leadership, now_ms);
@@ -199,7 +201,19 @@ void leadership_add_new(struct leadership *leadership, const struct catalog_publ
     scheduler_add_publisher(leadership->scheduler, &view);
 }
 
-static void finish_loading(struct leadership *leadership)
+static void repeat_resumes(struct leadership *leadership, uint64_t now_ms)
+{
+    struct decoder ids = decoder_of(encoder_slice(&leadership->resumed));
+    while (ids.offset < leadership->resumed.length) {
+        uint32_t id = decoder_u32(&ids);
+        const struct catalog_publisher *known = catalog_publisher(leadership->catalog, id);
+        if (known != NULL && !known->publisher.paused)
+            scheduler_pause(leadership->scheduler, id, false, now_ms);
+    }
+    leadership->resumed.length = 0;
+}
+
+static void finish_loading(struct leadership *leadership, uint64_t now_ms)
 {
     const struct catalog_publisher *known;
     struct pipeline_statistics ignored;
@@ -211,10 +225,12 @@ static void finish_loading(struct leadership *leadership)
     /* The views may be older than the decision, and lack its retries. */
     if (leadership->decided_ms != 0)
         scheduler_decided(leadership->scheduler, 0, leadership->decided_ms);
+    repeat_resumes(leadership, now_ms);
 }
 
 /* Adds the publishers of a page, and reads the next one, or the same again after an error. */
-static void page_done(struct leadership *leadership, const struct delivery_read *read, int code)
+static void page_done(struct leadership *leadership, const struct delivery_read *read, int code,
+                      uint64_t now_ms)
 {
     uint32_t count = code == 0 ? read->view_count : 0;
     if (leadership->phase != PHASE_LOADING)
@@ -222,7 +238,7 @@ static void page_done(struct leadership *leadership, const struct delivery_read 
     for (uint32_t i = 0; i < count; i++)
         add_pipeline(leadership, &read->views[i]);
     if (code == 0 && count < PAGE)
-        finish_loading(leadership);
+        finish_loading(leadership, now_ms);
     else
         read_publishers(leadership, count > 0 ? read->views[count - 1].publisher.id : read->from);
 }
@@ -246,7 +262,7 @@ void leadership_read_done(struct leadership *leadership, const struct delivery_r
     if (read->epoch != leadership->epoch || leadership->scheduler == NULL)
         delivery_read_close(read);
     else if (read->kind == READ_PUBLISHERS)
-        page_done(leadership, read, code);
+        page_done(leadership, read, code, now_ms);
     else
         scheduler_read_done(leadership->scheduler, read, code, now_ms);
 }

@@ -127,6 +127,9 @@ static void apply_erasure(struct leadership *leadership, const struct applied *a
 void leadership_apply(struct leadership *leadership, const struct applied *applied, uint64_t now_ms)
 {
     const struct command_result *result = applied->result;
+    if ((leadership->phase == PHASE_TAKEOVER || leadership->phase == PHASE_LOADING) &&
+        applied->type == COMMAND_PUBLISHER_PAUSE && result->code == 0 && !applied->pause.paused)
+        encoder_u32(&leadership->resumed, applied->pause.publisher_id);
     if (leadership->scheduler == NULL)
         return;
     if (result->dropped > 0 || result->unparked) {

@@ -28,6 +28,9 @@ struct leadership {
      * retried, discarded, replayed or erased messages. The loaded state may lack that change, so
      * the pipelines read it again when loading ends. */
     uint64_t decided_ms;
+    /* The ids (u32) of the publishers that were resumed before PHASE_RUNNING. A resume also ends a
+     * publisher's backoff, which needs its pipeline, so it is repeated when loading ends. */
+    struct encoder resumed;
     struct restrictions restrictions;
 };
 

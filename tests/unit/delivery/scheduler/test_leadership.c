@@ -357,6 +357,49 @@ static void test_a_decision_while_loading_is_not_missed(void **state)
     assert_int_equal(fixture->read.kind, READ_DUE);
 }
 
+static void apply_pause(struct fixture *fixture, bool paused)
+{
+    const struct command_pause pause = {.publisher_id = 1, .paused = paused};
+    struct encoder entry = {0};
+    command_pause_encode(&entry, 10, &pause);
+    apply(fixture, &entry, (struct command_result){.id = 1, .time_ms = 10});
+}
+
+/* A request that has waited for a leader is applied just then. */
+static void test_a_resume_before_the_pipeline_exists_ends_its_wait(void **state)
+{
+    struct fixture *fixture = *state;
+    for (int is_loading = 0; is_loading <= 1; is_loading++) {
+        struct pipeline_statistics now;
+        struct pipeline_view view = {
+            .publisher = {.id = 1, .topic_id = 1}, .next = 1, .throttled_until_ms = 60000};
+        leadership_lead(fixture->leadership, 10);
+        if (is_loading)
+            apply_proposal(fixture, 0);
+        apply_pause(fixture, false);
+        if (!is_loading)
+            apply_proposal(fixture, 0);
+        read_page(fixture, fixture->epoch, 0, &view, 1);
+        assert_true(leadership_activity(fixture->leadership, 1, 10, &now));
+        assert_int_equal(now.throttled_until_ms, 0);
+        leadership_deposed(fixture->leadership);
+    }
+}
+
+static void test_a_pause_after_such_a_resume_holds(void **state)
+{
+    struct fixture *fixture = *state;
+    struct pipeline_view view = {.publisher = {.id = 1, .topic_id = 1}, .next = 1};
+    leadership_lead(fixture->leadership, 10);
+    apply_proposal(fixture, 0);
+    apply_pause(fixture, false);
+    apply_pause(fixture, true);
+    read_page(fixture, fixture->epoch, 0, &view, 1);
+    publish(fixture, 1);
+    leadership_run(fixture->leadership, 10);
+    assert_int_equal(fixture->type, COMMAND_TAKEOVER);
+}
+
 /* An outage in the view of a page does not count for a target that was set since. */
 static void test_a_new_target_while_loading_is_not_missed(void **state)
 {
@@ -647,6 +690,8 @@ int main(void)
         WITH_LEADER(test_a_deposed_leader_cancels_its_requests),
         WITH_LEADER(test_a_page_is_read_again_after_an_error),
         WITH_LEADER(test_a_decision_while_loading_is_not_missed),
+        WITH_LEADER(test_a_resume_before_the_pipeline_exists_ends_its_wait),
+        WITH_LEADER(test_a_pause_after_such_a_resume_holds),
         WITH_LEADER(test_a_new_target_while_loading_is_not_missed),
         WITH_LEADER(test_a_sealed_target_keeps_its_outage_after_a_change_while_loading),
         WITH_LEADER(test_a_replay_does_not_concern_others),
