@@ -2648,18 +2648,18 @@ export interface components {
              * @description For a publisher, the time of its oldest waiting message.
              */
             since: string | null;
-            /** @description One line that says what is wrong, and with what. Leaders before 1.2.0 omit it. */
-            title?: string;
-            /** @description The step that ends the problem soonest. `advice` has all steps. Leaders before 1.2.0 omit it. */
-            remedy?: string;
+            /** @description One line that says what is wrong, and with what. */
+            title: string;
+            /** @description The step that ends the problem soonest. `advice` has all steps. */
+            remedy: string;
             /**
              * Format: int64
-             * @description The number of messages that wait, have failed or were dropped, if it is known. Leaders before 1.2.0 omit it.
+             * @description The number of messages that wait, have failed or were dropped, if it is known.
              */
             messages?: number | null;
             /**
              * Format: int64
-             * @description The size of the store or topic that is short of space. Leaders before 1.2.0 omit it.
+             * @description The size of the store or topic that is short of space.
              */
             bytes?: number | null;
             /** @description A description of the problem. */
@@ -2701,12 +2701,12 @@ export interface components {
              * @description The time of its oldest waiting message.
              */
             since: string | null;
-            /** @description One line that says what is wrong, and with what. Leaders before 1.2.0 omit it. */
-            title?: string;
-            /** @description The step that ends the problem soonest. `advice` has all steps. Leaders before 1.2.0 omit it. */
-            remedy?: string;
-            /** @description The `cause` in the diagnosis of that publisher. Leaders before 1.2.0 omit it. */
-            diagnosis_cause?: string;
+            /** @description One line that says what is wrong, and with what. */
+            title: string;
+            /** @description The step that ends the problem soonest. `advice` has all steps. */
+            remedy: string;
+            /** @description The `cause` in the diagnosis of that publisher. */
+            diagnosis_cause: string;
             /** @description A description of the problem. */
             text: string;
             /** @description A reason, or the text of the last failure. */
@@ -2741,7 +2741,7 @@ export interface components {
             data: components["schemas"]["Trouble"][];
             /** @description The problems of publishers, grouped by host: the 20 largest groups of each kind. */
             hosts?: components["schemas"]["HostTrouble"][];
-            /** @description The topic for which the remedy of a full store offers a quota. Leaders before 1.2.0 omit it. */
+            /** @description The topic for which the remedy of a full store offers a quota. */
             quota_topic?: string | null;
             /**
              * Format: int64
@@ -3008,7 +3008,7 @@ export interface components {
             expires_at: string | null;
             /** @description --cluster-name of this node. */
             cluster_name: string | null;
-            /** @description --customer-portal-name of this node. Nodes before 1.2.0 omit it. */
+            /** @description --customer-portal-name of this node. */
             portal_name?: string;
             /**
              * Format: int64
@@ -3024,10 +3024,10 @@ export interface components {
             version: string;
             /**
              * Format: int64
-             * @description The cluster's feature level. Nodes before 1.1.0 omit it.
+             * @description The cluster's feature level.
              */
             level?: number;
-            /** @description The types in this node's --event-types-file. It is empty for a caller who is not signed in. Nodes before 1.1.0 omit it. */
+            /** @description The types in this node's --event-types-file. It is empty for a caller who is not signed in. */
             event_types?: components["schemas"]["EventType"][];
         };
         /** @description A type of events that customers can subscribe to. */

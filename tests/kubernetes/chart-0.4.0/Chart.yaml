@@ -1,5 +1,0 @@
-apiVersion: v2
-name: postoffice
-description: Stores messages safely and delivers them to their targets
-version: 0.4.0
-appVersion: 0.4.0

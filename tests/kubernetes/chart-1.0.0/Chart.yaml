@@ -1,5 +1,0 @@
-apiVersion: v2
-name: postoffice
-description: Stores messages safely and delivers them to their targets
-version: 1.0.0
-appVersion: 1.0.0
