@@ -38,6 +38,7 @@ FLAGS = [
     f"--retention-min={DAY_SECONDS}",
     f"--topic-max-bytes={STORE_BYTES // 2}",
     f"--customer-disable-after={DISABLE_SECONDS}",
+    "--customer-allow=127.0.0.0/8",
     "--idempotency-window=10m",  # The shortest.
 ]
 BACKOFF = {"seconds_retry": 1, "retry_max_seconds": 2}

@@ -178,6 +178,7 @@ export class Cluster {
                 `--cluster-secret-file=${this.secret}`,
                 '--log-format=text',
                 '--shutdown-delay-seconds=0',
+                '--customer-allow=127.0.0.0/8',
                 ...this.settings,
             ],
             { stdio: ['ignore', log, log], env: this.environment },

@@ -88,10 +88,7 @@ def test_targets(machine, read):
 def test_customers(machine, read):
     reader = read("docs/customers.md")
     (machine.home / "types").write_text("order.paid      An order was paid.\nuser.deleted\n")
-    reader.serve(
-        "postoffice serve --event-types-file types "
-        "--target-policy strict --target-allow 127.0.0.0/8"
-    )
+    reader.serve("postoffice serve --event-types-file types")
     _, add_customer, publish = blocks("docs/start-customers.md")
     reader.type_all(add_customer)
     reader.follow("Set up")

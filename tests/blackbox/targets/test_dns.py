@@ -320,8 +320,8 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     """Neither by a name, nor over a connection that the vendor has left, nor for a token."""
     internal, outside = new_receiver(ok), new_receiver(ok, host="127.0.0.2")
     server.addresses = {"internal.test": ["127.0.0.1"]}
-    flags = ["--target-policy=strict", "--target-allow=127.0.0.0/8", "--customer-allow=127.0.0.2"]
-    vendor = server.make(*flags)
+    vendor = server.make("--target-allow=127.0.0.0/8")
+    vendor.customer_allow = "127.0.0.2"
     request.addfinalizer(vendor.remove)
     request.addfinalizer(vendor.close)
     wait_level(vendor.start())

@@ -1742,7 +1742,7 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
@@ -1865,7 +1865,7 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: `--target-allow` does not apply to its URLs. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
