@@ -22,21 +22,11 @@ static inline struct slice utf8_without_mark(struct slice text)
     return slice_of(text.data + sizeof mark, text.length - sizeof mark);
 }
 
-/* Names the encoding of a text that begins like JSON or plain words in another one than UTF-8;
- * NULL: it does not. */
-static inline const char *utf8_other_encoding(struct slice text)
+/* Returns whether the first two bytes already show that this is no text in UTF-8. Such an input is
+ * refused whole, because it cannot even be split into lines. */
+static inline bool utf8_is_foreign(struct slice text)
 {
-    const uint8_t *at = text.data;
-    if (text.length < 2)
-        return NULL;
-    bool marked = (at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff);
-    if (text.length >= 4 && at[1] == 0 && at[2] == 0 && (at[0] == 0) != (at[3] == 0))
-        return "UTF-32";
-    if (text.length >= 4 && marked && at[2] == 0 && at[3] == 0)
-        return "UTF-32";
-    if (text.length >= 4 && memcmp(at, "\0\0\xfe\xff", 4) == 0)
-        return "UTF-32";
-    return marked || (at[0] == 0) != (at[1] == 0) ? "UTF-16" : NULL;
+    return text.length >= 2 && (text.data[0] >= 0xfe || text.data[0] == 0 || text.data[1] == 0);
 }
 
 /* Writes a character, up to four bytes; returns where they end. */

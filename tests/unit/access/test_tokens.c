@@ -264,7 +264,7 @@ static void test_a_file_from_windows(void **state)
     write_file("\xff\xfe"
                "f");
     assert_int_equal(token_file_read(path, &list, &error), ERR_INVALID);
-    assert_non_null(strstr(error.text, "UTF-16"));
+    assert_non_null(strstr(error.text, "line 1 is not UTF-8"));
     unlink(path);
 }
 

@@ -156,23 +156,14 @@ static void test_other_encodings(void **state)
     read_topic("\xef\xbb\xbf{\"name\":x");
     assert_non_null(strstr(body_problem.detail, "at byte 11"));
     read_topic("\xff\xfe{");
-    assert_string_equal(body_problem.detail, "The body is UTF-16: JSON in UTF-8 is expected.");
+    assert_string_equal(body_problem.detail, "The body is not UTF-8.");
     read_topic("");
     assert_string_equal(body_problem.detail, "The body is empty: a JSON object is expected.");
-    static const struct {
-        const char bytes[9];
-        const char *encoding;
-    } texts[] = {{"{\0\"\0n\0", "UTF-16"},    {"\0{\0\"\0n", "UTF-16"},
-                 {"\xfe\xff\0{", "UTF-16"},   {"{\0\0\0\"\0\0", "UTF-32"},
-                 {"\0\0\0{\0\0\0", "UTF-32"}, {"\xff\xfe\0\0{\0\0", "UTF-32"},
-                 {"{\"n\":1}", NULL}};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        const char *found = utf8_other_encoding(slice_of(texts[i].bytes, 7));
-        if (texts[i].encoding == NULL)
-            assert_null(found);
-        else
-            assert_string_equal(found, texts[i].encoding);
-    }
+    static const char foreign[][9] = {"{\0\"\0n\0",    "\0{\0\"\0n",    "\xfe\xff\0{",
+                                      "{\0\0\0\"\0\0", "\0\0\0{\0\0\0", "\xff\xfe\0\0{\0\0"};
+    for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
+        assert_true(utf8_is_foreign(slice_of(foreign[i], 7)));
+    assert_false(utf8_is_foreign(slice_text("{\"n\":1}")));
 }
 
 static void test_message(void **state)
