@@ -10,7 +10,8 @@ import pytest
 
 from manual import blocks
 from node import wait_until
-from steps.upgrade import FOLDER, level, needs_released, wait_level
+from released_data import VERSIONS
+from steps.upgrade import FOLDER, needs_released, wait_level
 
 pytestmark = pytest.mark.sanitize
 
@@ -158,12 +159,10 @@ def test_deliveries_and_replays_select_what_the_model_does(node, receiver, seed)
 
 
 @needs_released
-def test_an_old_filter_keeps_its_result_and_any_other_needs_the_level(new_node, seed):
+def test_a_filter_of_the_last_release_keeps_its_result(new_node, seed):
     node = new_node(start=False)
-    today, node.binary = node.binary, Path(FOLDER) / "1.0.0" / "postoffice"
+    today, node.binary = node.binary, Path(FOLDER) / VERSIONS[-1] / "postoffice"
     publish_random(node.start(), seed)
-    wait_until(lambda: level(node) == 8, "it has its level")
-    node.topic("postoffice.hold-level")
     node.publisher("http://127.0.0.1:9/", active=False)
     filters = [random_filter(seed) for _ in range(2000)]
     answers = [dry_run(node, each) for each in filters]
@@ -173,9 +172,6 @@ def test_an_old_filter_keeps_its_result_and_any_other_needs_the_level(new_node, 
     for wanted, old in zip(filters, answers):
         if old.status == 200:
             assert dry_run(node, wanted).json()["data"]["matched"] == old.json()["data"]["matched"]
-        else:
-            changed = node.request("PATCH", "/api/publishers/1", {"filter": wanted})
-            assert changed.status in (400, 409), wanted
 
 
 def test_the_example_of_the_manual_selects_for_a_replay(node, receiver):

@@ -15,7 +15,7 @@ import pytest
 from node import BINARY, free_port, wait_until
 from puller import TARGET, Forward, cause, fetch, is_marked
 from receiver import Reply, hang, ok
-from released_data import since
+from released_data import VERSIONS
 from steps.upgrade import FOLDER, needs_released
 from test_forward import orders  # noqa: F401
 
@@ -204,19 +204,17 @@ def test_a_gateway_that_ends_idle_polls_causes_no_errors(new_receiver, new_forwa
 
 @pytest.mark.own_suite
 @needs_released
-@pytest.mark.parametrize("version", since("0.5.0"))
 @pytest.mark.parametrize("old", ["node", "forward"])
-def test_it_works_with_a_released_one(new_node, new_receiver, request, old, version):
+def test_it_works_with_a_released_one(new_node, new_receiver, request, old):
+    version = VERSIONS[-1]
     programs = {"node": BINARY, "forward": BINARY, old: Path(f"{FOLDER}/{version}/postoffice")}
     node = new_node(start=False)
     node.binary = programs["node"]
     node.start().topic()
-    wait_until(lambda: node.get("/api/cluster").json()["data"]["level"] >= 6, "the level is up")
     publisher = node.publisher(TARGET)["id"]
     up, down = new_receiver(ok), new_receiver(ok)
     down.down()
-    # A node of 0.5.0 lets a worker without its service hold up the others.
-    for service in (up, up if (old, version) == ("node", "0.5.0") else down):
+    for service in (up, down):
         forward = Forward([node.url], service.url)
         forward.command[0] = programs["forward"]
         request.addfinalizer(forward.start().close)

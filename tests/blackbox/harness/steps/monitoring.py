@@ -138,9 +138,8 @@ def listed(node, query=""):
     if answer.status != 200:
         return None
     openapi.load()["listTroubles"].check(answer)
-    if "quota_topic" in answer.json():  # Leaders before 1.2.0 give neither it nor titles.
-        for each in answer.json()["data"] + answer.json()["hosts"]:
-            assert re.fullmatch(r"[^\n]+[^.]", each["title"]) and each["remedy"].endswith("."), each
+    for each in answer.json()["data"] + answer.json()["hosts"]:
+        assert re.fullmatch(r"[^\n]+[^.]", each["title"]) and each["remedy"].endswith("."), each
     return answer.json()
 
 
