@@ -1,18 +1,32 @@
 #include "http/json/attempt_write.h"
 
+#include <sys/param.h>
+
 enum { CLAUSE_SIZE = 256 };
+
+struct slice attempt_excerpt(const struct attempt *attempt)
+{
+    return slice_of(attempt->response.data, MIN(attempt->response.length, CLAUSE_SIZE));
+}
+
+void attempt_describe_answer(struct encoder *out, const struct attempt *attempt)
+{
+    struct slice excerpt = attempt_excerpt(attempt);
+    if (attempt->status != 0)
+        encoder_print(out, "the target answered %u", attempt->status);
+    else
+        encoder_print(out, "%s", attempt_class_text(attempt->class));
+    if (excerpt.length > 0)
+        encoder_print(out, " (%.*s)", (int)excerpt.length, (const char *)excerpt.data);
+}
 
 void attempt_describe(struct encoder *out, const struct attempt *attempt)
 {
-    int length =
-        attempt->response.length < CLAUSE_SIZE ? (int)attempt->response.length : CLAUSE_SIZE;
     if (attempt->number == 0 && attempt->class == ATTEMPT_OK)
         return;
-    encoder_print(out, "%s", attempt_class_text(attempt->class));
     if (attempt->status != 0)
-        encoder_print(out, ", the target answered %u", attempt->status);
-    if (length > 0)
-        encoder_print(out, " (%.*s)", length, (const char *)attempt->response.data);
+        encoder_print(out, "%s, ", attempt_class_text(attempt->class));
+    attempt_describe_answer(out, attempt);
 }
 
 void attempt_write_error(struct json_writer *json, const struct attempt *attempt, uint64_t at_ms)

@@ -11,6 +11,10 @@ void attempt_write(struct json_writer *json, const struct attempt *attempt, stru
                    enum role reader);
 /* Writes the member `headers` from a text list of names and values; null if it is empty. */
 void headers_write(struct json_writer *json, struct slice headers, bool with_signature);
+/* Returns the start of the response, as much as a sentence quotes. */
+struct slice attempt_excerpt(const struct attempt *attempt);
+/* Appends a clause with the status, or else the class, and the start of the response. */
+void attempt_describe_answer(struct encoder *out, const struct attempt *attempt);
 /* Appends a clause on why the attempt failed: its class, its status and the start of the response.
  * Appends nothing for an attempt that was never made. */
 void attempt_describe(struct encoder *out, const struct attempt *attempt);

@@ -10,7 +10,7 @@ static void write_detail(struct json_writer *json, const struct history_row *row
         .number = 1, .class = row->class, .status = row->status, .response = row->detail};
     struct encoder words = {0};
     if (row->action == HISTORY_OPENED)
-        attempt_describe(&words, &cause);
+        attempt_describe_answer(&words, &cause);
     else
         encoder_bytes(&words, row->detail);
     json_member_text_or_null(json, "detail", encoder_slice(&words));

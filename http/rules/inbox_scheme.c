@@ -28,7 +28,7 @@
     SIGNED_IN(family "signature", "v1,"), .separator = ' ', .sends_lists = true, \
     .encoding = HMAC_BASE64, .decodes_secret = true, SIGNS("{id}.{seconds}.{body}"), \
     TIME(family "timestamp"), .keeps_fresh_time = true, .allows_leading_zero = true, ID(family "id")
-#define ROW(name, level, version, type, ...) {__VA_ARGS__},
+#define ROW(name, type, ...) {__VA_ARGS__},
 
 static const struct inbox_scheme hub_sha1 = {SIGNED_IN("x-hub-signature", "sha1="), .hash = HMAC_SHA1};
 static const struct inbox_scheme shopify_events = {SHOPIFY("shopify-")};

@@ -1,4 +1,4 @@
-/* publisher_trouble.h - describes the trouble of a publisher: its cause, title, amount and remedy.
+/* publisher_trouble.h - describes the trouble of a publisher: its cause, title and amount.
  * No I/O, no clock. Thread: any. */
 #ifndef POSTOFFICE_HTTP_PUBLISHER_TROUBLE_H
 #define POSTOFFICE_HTTP_PUBLISHER_TROUBLE_H
@@ -21,9 +21,5 @@ const char *publisher_trouble_title(struct trouble_list *list, const struct publ
  * and otherwise the ambiguous or the dead ones. */
 uint64_t publisher_trouble_messages(const struct publisher_view *view,
                                     const struct diagnosis *diagnosis);
-
-/* Returns the one step that helps soonest, of those that the diagnosis advises. */
-const char *publisher_trouble_remedy(const struct publisher_view *view,
-                                     const struct diagnosis *diagnosis);
 
 #endif

@@ -61,8 +61,8 @@ void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, ui
 void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
 /* Adds the counts in another node's news. It stops at a malformed entry. */
 void inbox_watch_add_news(struct inbox_watch *watch, struct slice news, uint64_t now_ms);
-/* These two exchange the counts of webhooks without a key. They are separate from the other news,
- * because older members cannot read them. */
+/* These two exchange the counts of webhooks without a key. They have their own place in a
+ * member's report. */
 void inbox_watch_take_keyless(struct inbox_watch *watch, struct encoder *out);
 void inbox_watch_add_keyless(struct inbox_watch *watch, struct slice news);
 

@@ -174,7 +174,7 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct publ
         .publisher_id = view->publisher.id,
         .since_ms = waits ? view->counts.oldest_undelivered_ms : 0,
         .title = publisher_trouble_title(list, view, diagnosis->cause),
-        .remedy = publisher_trouble_remedy(view, diagnosis),
+        .remedy = diagnosis->advice,
         .messages = publisher_trouble_messages(view, diagnosis),
         .text = troubles_print(list, "%s%s%s",
                                waits ? troubles_waiting(list, view->counts.backlog) : "",

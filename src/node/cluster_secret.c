@@ -108,8 +108,8 @@ void cluster_secrets_warn(const struct cluster_secrets *secrets)
 {
     struct slice own = cluster_secret_slice(&secrets->own);
     if (utf8_without_mark(own).length < own.length)
-        LOG_WARN("node", "the cluster secret begins with a byte order mark: older versions, and "
-                         "members during a change of the secret, take it for another one than the "
+        LOG_WARN("node", "the cluster secret begins with a byte order mark: "
+                         "members during a change of the secret take it for another one than the "
                          "same text without the mark");
     else if (own.length > 0 && own.data[0] == 0xff && own.data[1] == 0xfe && own.data[3] == 0)
         LOG_WARN("node", "the cluster secret is saved as UTF-16: members that have the same text "

@@ -8,7 +8,7 @@
 
 /* The places to try for each kind of inbox, in order and separated by spaces. */
 #define ATTRIBUTES "type ce-type"
-#define PLACES(name, level, version, type, ...) ATTRIBUTES " " type,
+#define PLACES(name, type, ...) ATTRIBUTES " " type,
 static const char *const places[] = {[INBOX_NONE] = ATTRIBUTES, INBOX_KINDS(PLACES)};
 
 /* Strangers write the payload, so only a short string counts. */

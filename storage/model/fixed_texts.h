@@ -1,6 +1,6 @@
 /* fixed_texts.h - texts of errors that programs compare.
  *
- * Do not reword them: other versions, stored attempts and the web admin have them too. */
+ * Do not reword them: stored attempts and the centres of other versions have them too. */
 #ifndef POSTOFFICE_STORAGE_MODEL_FIXED_TEXTS_H
 #define POSTOFFICE_STORAGE_MODEL_FIXED_TEXTS_H
 

@@ -429,12 +429,6 @@ bool answer_is_transient(const struct answer *answer)
            (answer->status >= 502 && answer->status <= 504);
 }
 
-bool answer_refuses(const struct answer *answer, const char *parameter)
-{
-    const json_t *error = json_array_get(json_object_get(answer->json, "errors"), 0);
-    return answer->status == 400 && strcmp(json_text_of(error, "parameter"), parameter) == 0;
-}
-
 void answer_unreadable(struct answer *answer)
 {
     *answer = (struct answer){.failure = CLIENT_UNREADABLE,

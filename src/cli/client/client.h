@@ -92,8 +92,6 @@ struct answer client_stream(struct client *client, const char *path, client_part
 
 /* Returns whether the same request may succeed later. */
 bool answer_is_transient(const struct answer *answer);
-/* Returns whether the node has refused this query parameter, as an older version does. */
-bool answer_refuses(const struct answer *answer, const char *parameter);
 /* Turns a 2xx that lacks what the caller needs into a failure. */
 void answer_unreadable(struct answer *answer);
 
@@ -101,7 +99,7 @@ void answer_unreadable(struct answer *answer);
 void client_report(const struct client *client, const struct invocation *invocation,
                    const struct answer *answer);
 
-/* Prints the answer's warnings to standard error, such as fields that an older node ignored. */
+/* Prints the answer's warnings to standard error. */
 void client_warn(const struct invocation *invocation, const struct answer *answer);
 /* Works like client_warn(), but prints `subject` before each warning. */
 void client_warn_about(const struct invocation *invocation, const char *subject,

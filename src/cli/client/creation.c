@@ -1,6 +1,5 @@
 #include "creation.h"
 
-#include "needed_level.h"
 #include "storage/model/model.h"
 
 #include <stdio.h>
@@ -104,10 +103,6 @@ static int handle_refusal(struct client *client, const struct invocation *invoca
 
 int creation_run(const struct invocation *invocation, const struct creation *creation)
 {
-    if (!needed_level_allows(invocation, creation->options, creation->body)) {
-        json_decref(creation->body);
-        return STATUS_FAILED;
-    }
     char *text = json_tree_text(creation->body);
     struct client *client = client_new(invocation);
     int status = STATUS_DONE;

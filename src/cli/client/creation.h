@@ -4,14 +4,12 @@
 #define POSTOFFICE_CLI_CREATION_H
 
 #include "client.h"
-#include "storage/model/options.h"
 
 struct creation {
     const char *path;         /* The path for the POST. */
     const char *preview_path; /* The path to which a dry run posts instead; otherwise NULL. */
     /* The path of the existing object, or of a list that has it. */
     const char *existing;
-    const struct option_table *options;
     json_t *body;            /* The request's body, which creation_run() frees. */
     answer_show *show;       /* Prints the new object. */
     answer_show *show_found; /* Prints the object that already existed. */

@@ -40,8 +40,7 @@ static int add_pair(json_t *body, const char *name, const char *text)
     return rc;
 }
 
-/* Adds a string. It becomes a list only if there are several, because older nodes accept only a
- * string. */
+/* Adds a string. It becomes a list if there are several. */
 static int add_text(json_t *body, const struct flag *flag, const char *name, const char *text)
 {
     json_t *first = json_object_get(body, name);

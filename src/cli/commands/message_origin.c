@@ -24,7 +24,7 @@ static struct answer get(struct client *client, struct encoder *path)
 }
 
 /* Appends up to `most` messages with this origin id, newest first. Returns false if the search has
- * ended early. An older node refuses the search, and so has none. */
+ * ended early. */
 static bool search(struct client *client, const char *origin_id, size_t most, json_t *copies)
 {
     uint64_t until_ms = clock_ms() + SEARCH_MS;
@@ -37,7 +37,7 @@ static bool search(struct client *client, const char *origin_id, size_t most, js
             path_query(&path, "cursor", cursor);
         struct answer page = get(client, &path);
         if (page.status != 200)
-            return page.status == 400;
+            return page.status == 400; /* It is no valid origin id. */
         json_array_extend(copies, json_object_get(page.json, "data"));
         cursor = json_string_value(json_object_get(page.json, "next_cursor"));
         if (cursor == NULL || json_array_size(copies) >= most)

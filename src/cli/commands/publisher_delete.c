@@ -61,8 +61,6 @@ static int delete_carefully(const struct invocation *invocation, struct client *
     struct answer answer = client_call(
         client, &(struct client_request){.method = "DELETE", .path = encoder_text(&settled)});
     encoder_close(&settled);
-    if (answer_refuses(&answer, "if_settled"))
-        return STATUS_CONTINUE;
     if (answer.status != 204)
         client_report(client, invocation, &answer);
     else if (!flag_given(invocation, "json"))

@@ -17,7 +17,6 @@ static json_t *topics_json(struct slice topics)
 json_t *token_json(const struct token *token)
 {
     char text[TIME_TEXT_SIZE];
-    /* Members that are not set are left out, because older nodes refuse them. */
     return json_pack("{s:s#, s:s, s:o, s:s*, s:o*}", "name", token->name.data,
                      (int)token->name.length, "role", role_text(token->role), "topics",
                      topics_json(token->topics), "expires_at",

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Version 0.2.0 does not know groups, so it must refuse a checkpoint that has them. */
+/* The format says whether the lines are sent in groups. */
 enum { FORMAT = 2, FORMAT_GROUPED = 3, DIGEST_DIGITS = 16 };
 
 /* ---- Reading ---- */

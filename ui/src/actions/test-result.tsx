@@ -34,25 +34,23 @@ function reveal(result: HTMLElement | null): void {
 export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; attempt: Attempt; isRepair: boolean }) {
     const good = attempt.class === null
     const [what, words] = outcome(attempt.status, attempt.class)
-    const unsent = attempt.class === 'policy' ? /^never sent: (.*)/s.exec(attempt.response ?? '')?.[1] : undefined
-    const deletes = tested.test_method === 'DELETE' && unsent === undefined
+    const isUnfit = tested.test_lacked === 'request'
+    const deletes = tested.test_method === 'DELETE' && !isUnfit
     return (
         <div ref={reveal} class={`result verdict ${good ? 'good' : 'bad'}`}>
             <p>
                 <Mark shape={good ? 'disc' : 'triangle'} tone={good ? 'good' : 'bad'} />{' '}
-                {unsent === undefined ? (
+                {!isUnfit ? (
                     <>
                         {deletes ? <b>The test was a DELETE request. </b> : null}
                         {attempt.status === null ? 'The test ended with' : term('The target returned')} <b>{what}</b> {words} after{' '}
                         {duration(attempt.duration_ms)}. {meaning(tested, attempt, isRepair)}
                     </>
                 ) : (
-                    <>
-                        <b>Nothing was sent:</b> {unsent}.
-                    </>
+                    <b>Nothing was sent.</b>
                 )}
             </p>
-            {unsent !== undefined || attempt.response === null || attempt.response === '' ? null : <pre class="said">{attempt.response}</pre>}
+            {attempt.response === null || attempt.response === '' ? null : <pre class="said">{attempt.response}</pre>}
             <Made words="The template made this URL:" text={tested.test_url} />
             <Made words="The template made this body:" text={tested.test_body} />
             <SentHeaders attempt={attempt} />

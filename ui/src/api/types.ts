@@ -2255,6 +2255,11 @@ export interface components {
              * @enum {string}
              */
             test_method?: "POST" | "PUT" | "PATCH" | "DELETE";
+            /**
+             * @description Only in the response to a test that was not sent: there was no token for it, or its message did not fit a template or Pub/Sub.
+             * @enum {string}
+             */
+            test_lacked?: "token" | "request";
             /** @description Only in the response to a test: the URL that `path_template` or `delete_path` produced, unless the target is secret. */
             test_url?: string | null;
             /** @description Only in the response to a test: the body that `body_template` produced. */
@@ -3012,7 +3017,7 @@ export interface components {
             portal_name?: string;
             /**
              * Format: int64
-             * @description --customer-disable-after of this node. It is null without that setting, and for a caller who is not signed in. Nodes before 1.4.0 omit it.
+             * @description --customer-disable-after of this node. It is null without that setting, and for a caller who is not signed in.
              */
             customer_disable_after_seconds?: number | null;
             /**
@@ -3381,6 +3386,8 @@ export interface components {
             state: "leader" | "follower" | "unreachable" | "fetching" | "quarantined";
             /** @description Why the member is in this state. */
             state_reason: string | null;
+            /** @description Only in the response of a node that was removed from its cluster: true. */
+            removed?: boolean;
             /**
              * Format: int64
              * @description The last log entry that the member has applied.

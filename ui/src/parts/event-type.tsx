@@ -2,10 +2,9 @@
 import { queryText } from '../api/request.ts'
 import type { MessageListed } from '../api/schema.ts'
 
-type Typed = Pick<MessageListed, 'topic' | 'attributes' | 'event_type' | 'event_type_from'>
+type Typed = Pick<MessageListed, 'topic' | 'event_type' | 'event_type_from'>
 
-/** An older leader does not send `event_type`. */
-export const typeOf = (message: Typed): string => message.event_type ?? message.attributes.type ?? ''
+export const typeOf = (message: Typed): string => message.event_type ?? ''
 
 export function EventType({ of: message }: { of: Typed }) {
     const { topic } = message

@@ -24,9 +24,7 @@ export function happenedTo(one: Happened): string {
 
 /** Says what else is known of it; the name of a new publisher is there already. */
 export function detailOf(one: Happened): string {
-    if (one.detail === null || one.action === 'created') return ''
-    // "http_5xx, the target answered 503 (…)" begins with the kind of failure.
-    return one.type === 'circuit' ? one.detail.replace(/^\w+, /, '') : one.detail
+    return one.action === 'created' ? '' : (one.detail ?? '')
 }
 
 /** Finds how a publisher ended, in what happened to it and to its topic, each with

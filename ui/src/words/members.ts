@@ -20,7 +20,7 @@ function spareOf(all: number, up: number): number {
 /** Says in a few sentences how the cluster is. */
 export function clusterSentence(cluster: Cluster, now: Date, zone: Zone): string {
     if (isOutside(cluster)) {
-        return cluster.members.some(wasRemoved)
+        return cluster.members.some((member) => member.removed)
             ? `To make node ${cluster.node} a member again, add it in the web admin of another node.`
             : `Node ${cluster.node} is waiting to be added to a cluster.`
     }
@@ -74,16 +74,12 @@ export function partOf(member: Member, led: boolean): Part {
         case 'fetching':
             return part('ring', 'hold', 'Copying data')
         case 'quarantined':
-            return wasRemoved(member)
+            return member.removed === true
                 ? part('dash', 'soft', 'Removed')
                 : part('triangle', 'bad', 'Quarantined')
         default:
             return part('triangle', 'bad', 'Unreachable')
     }
-}
-
-function wasRemoved(member: Member): boolean {
-    return member.state_reason?.startsWith('it was removed') === true
 }
 
 /** Says how far a copy is: "1.2 of 4.1 GiB, 38 MiB a second, 1 min 16 s more". */

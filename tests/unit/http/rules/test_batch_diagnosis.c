@@ -1,7 +1,6 @@
 /* The diagnoses of a publisher with the option `batch`. */
 #include "http/rules/diagnosis.h"
 
-#include "http/rules/publisher_trouble.h"
 #include "storage/model/options.h"
 
 #include <setjmp.h>
@@ -35,7 +34,6 @@ static bool advises(const char *words)
 {
     struct diagnosis diagnosis = diagnose(&view, &activity, NOW_MS);
     bool has_words = strstr(diagnosis.advice, words) != NULL;
-    assert_int_equal(strstr(publisher_trouble_remedy(&view, &diagnosis), words) != NULL, has_words);
     return has_words;
 }
 
