@@ -349,10 +349,12 @@ def test_a_restarted_shop_replays_nothing_discarded_for_a_forerunner(shop, centr
     assert stored(centre, SALES) == ["kept", "new", ["lost"], ["new"]]
 
 
-def test_a_restarted_link_from_now_replays_once_the_older_messages_are_gone(shop, centre):
+@pytest.mark.parametrize("keeps_older", [False, True])
+def test_a_restarted_link_from_now_refills_a_centre_from_its_own_start(shop, centre, keeps_older):
     shop.publish("older", SALES)
     made = link(shop, centre.url, SALES, from_now=True, **QUICK)
-    expire(shop, left=0)
+    if not keeps_older:
+        expire(shop, left=0)
     sell(shop, made, "lost")
     assert shop.stop() == 0
     recreate_topic(centre)
