@@ -1,5 +1,5 @@
-/* The rules of collapse_seconds that can be switched off. The linker redirects calls to these
- * functions. Only the scheduler's reads are affected, so that the ledger has to notice, and not the
+/* The rules by which a publisher skips messages, to be switched off. The linker redirects calls to
+ * these functions. Only the scheduler's reads are affected, so that the ledger has to notice, and not the
  * comparison of explanations. */
 #include "mutants.h"
 
@@ -18,9 +18,13 @@ int __wrap_delivery_read_run(struct delivery_read *read, struct view *view, stru
 int __wrap_delivery_read_run(struct delivery_read *read, struct view *view, struct arena *arena,
                              struct error *error)
 {
+    struct filter *filter = read->filter;
+    if (mutant_now == MUTANT_RETRY_UNFILTERED && read->kind == READ_DUE)
+        read->filter = NULL;
     is_delivery_read = true;
     int rc = __real_delivery_read_run(read, view, arena, error);
     is_delivery_read = false;
+    read->filter = filter;
     return rc;
 }
 

@@ -265,6 +265,22 @@ void __wrap_scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id,
         __real_scheduler_passed(scheduler, publisher_id, next);
 }
 
+void __real_replay_request_complete(struct replay_request *request);
+void __wrap_replay_request_complete(struct replay_request *request);
+void __wrap_replay_request_complete(struct replay_request *request)
+{
+    if (mutant_now != MUTANT_REPLAY_UNDISCARDS)
+        __real_replay_request_complete(request);
+}
+
+void __real_slots_hold_back(struct slots *slots);
+void __wrap_slots_hold_back(struct slots *slots);
+void __wrap_slots_hold_back(struct slots *slots)
+{
+    if (mutant_now != MUTANT_OPEN_UNFILTERED)
+        __real_slots_hold_back(slots);
+}
+
 bool __real_replay_passes_filter(const struct replay *replay);
 bool __wrap_replay_passes_filter(const struct replay *replay);
 bool __wrap_replay_passes_filter(const struct replay *replay)

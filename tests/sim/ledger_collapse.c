@@ -48,10 +48,17 @@ bool ledger_may_be_superseded(const struct ledger *ledger, uint32_t id, uint64_t
 }
 
 /* The ledger does not know what the leader had seen when it read the retry. */
-void ledger_check_superseded_retry(struct world *world, uint32_t id, uint64_t position)
+void ledger_check_skipped_retry(struct world *world, uint32_t id, uint64_t position)
 {
     const struct ledger *ledger = world->ledger;
     const struct ledger_publisher *publisher = &ledger->publishers[id];
+    uint8_t kind = ledger_message(ledger, position)->kind;
+    if (ledger_delivery(ledger, id, position).replay_id != 0)
+        oracle_violate(world, "publisher %u: position %lu is replayed, and skipped", id,
+                       (unsigned long)position);
+    for (uint32_t i = 0; i < publisher->version_count; i++)
+        if ((publisher->versions[i].kinds >> kind & 1u) == 0)
+            return;
     world->result->totals.superseded++;
     for (uint32_t i = 0; i < publisher->version_count; i++)
         if (ledger_may_be_superseded(ledger, id, position, publisher->versions[i].index))

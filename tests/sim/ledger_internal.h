@@ -34,7 +34,7 @@ void ledger_send_again(struct world *world, uint32_t publisher_id, uint64_t posi
 /* Checks what a grant or an unparking has done with a wanted message under collapse_seconds. Its
  * leader had applied the entry `seen`. */
 void ledger_check_collapsed(struct world *world, uint32_t id, uint64_t position, uint64_t seen);
-void ledger_check_superseded_retry(struct world *world, uint32_t id, uint64_t position);
+void ledger_check_skipped_retry(struct world *world, uint32_t id, uint64_t position);
 void ledger_record_replay_start(struct world *world, const struct command *command,
                                 const struct command_result *result);
 void ledger_check_replay_step(struct world *world, const struct command *command,

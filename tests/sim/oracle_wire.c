@@ -164,6 +164,19 @@ void oracle_batch(struct world *world, const struct delivery_send *sends, uint32
     world->result->totals.batched += count - 1;
 }
 
+/* Only an operator can have a message sent that the filter excludes by now. */
+static void check_filter(struct node *node, uint32_t id, uint64_t position)
+{
+    const struct ledger *ledger = node->world->ledger;
+    unsigned kinds =
+        ledger_options(&ledger->publishers[id], catalog_applied_index(node->catalog))->kinds;
+    if ((kinds >> ledger_message(ledger, position)->kind & 1u) == 0 &&
+        !ledger->tracks[id][position].asked)
+        oracle_violate(node->world,
+                       "publisher %u: position %lu is sent, and the filter excludes it", id,
+                       (unsigned long)position);
+}
+
 void oracle_sends(struct node *node, const struct delivery_send *send)
 {
     struct world *world = node->world;
@@ -181,6 +194,8 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
                            (unsigned long)position);
         return;
     }
+    if (publisher->exists)
+        check_filter(node, id, position);
     if (publisher->exists && !track->open)
         oracle_violate(world, "publisher %u: position %lu is sent and not open", id,
                        (unsigned long)position);

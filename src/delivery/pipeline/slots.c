@@ -74,6 +74,12 @@ void slots_link(struct slots *slots, struct slot *last, struct slot *slot)
     slot->place = last->place + 1;
 }
 
+void slots_hold_back(struct slots *slots)
+{
+    for (uint32_t i = 0; i < slots->capacity; i++)
+        slots->array[i].behind |= slots->array[i].state != SLOT_FREE;
+}
+
 void slots_release(struct slots *slots, struct slot *slot)
 {
     if (slot->before != 0)

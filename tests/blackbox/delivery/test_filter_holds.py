@@ -1,6 +1,7 @@
 """A filter holds for replays and retries, and what it excludes keeps no message stored."""
 
 import json
+import re
 
 import pytest
 
@@ -35,6 +36,38 @@ def test_a_replay_follows_the_present_filter(node, receiver, publisher):
     replay(node, publisher, state="delivered")
     replay(node, publisher)
     assert got(receiver) == "aab"
+
+
+@pytest.mark.parametrize("options", [{}, {"ordering": "strict"}, {"batch": "array"}])
+def test_a_narrowed_filter_stops_retries_and_supersedes_none(node, receiver, options):
+    node.topic()
+    receiver.behaviour = fail(500)
+    made = node.publisher(receiver.url, seconds_retry=1, **options)["id"]
+    for tenant in "baba":
+        publish(node, tenant)
+    node.wait_state(1, "retrying")
+    node.post(f"/api/publishers/{made}/pause")
+    change(node, made, filter=tenants("a"))
+    receiver.behaviour = lambda request: (fail(500) if b'"b"' in request.body else ok)(request)
+    node.post(f"/api/publishers/{made}/resume")
+    node.wait_backlog(made)
+    state = node.publisher_state(made)
+    assert (state["delivered"], state["filtered"], state["dead"]) == (2, 2, 0)
+    assert not re.search(rb"superseded_total\{.*\} [1-9]", node.get("/metrics").body)
+
+
+def test_a_replay_sends_a_discarded_message_only_by_that_state(node, receiver):
+    node.topic()
+    made = node.publisher(receiver.url, active=False)["id"]
+    for tenant in "abc":
+        publish(node, tenant)
+    assert node.post("/api/messages/2/discard").status == 200
+    node.post(f"/api/publishers/{made}/resume")
+    node.wait_backlog(made)
+    replay(node, made)
+    assert got(receiver) == "aacc"
+    replay(node, made, state="discarded")
+    assert got(receiver) == "aabcc"
 
 
 def test_only_the_state_filtered_passes_it(node, receiver, publisher):

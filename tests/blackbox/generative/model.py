@@ -17,7 +17,7 @@ SETTLED = REMOVABLE | {"dead", "ambiguous"}
 class Outcome:
     state: str = WAITING
     accepted: int = 0  # How often the target has taken it.
-    had_turn: bool = False  # Certainly. The filter is applied only then.
+    had_turn: bool = False  # Certainly.
     asked: bool = False  # A retry or a replay wants it, so it does not expire.
     day: int = None  # When it was settled.
     queued: bool = False  # Cancelled before its publisher came, it is backlog until its turn.
@@ -175,7 +175,7 @@ class Topic:
 
             def is_taken(each):
                 return (
-                    each.state in (states or SETTLED)
+                    each.state in (states or SETTLED - {"discarded"})
                     and not (message.cancelled and each.state == "discarded")
                     and (unfiltered or publisher.wants(message))
                 )
@@ -258,6 +258,8 @@ class Topic:
             yield outcome.becomes("filtered")
         if publisher.paused or blocked:
             yield outcome
+        if outcome.had_turn and not outcome.asked and not publisher.wants(message):
+            yield outcome.becomes("filtered")  # Unless it was in flight when the filter changed.
         if not publisher.wants(message, outcome):
             if not publisher.paused or self._is_unwanted(message.day):
                 yield outcome.becomes("filtered")

@@ -10,6 +10,7 @@ from steps.monitoring import ROOMY, SLOW
 from steps.upgrade import wait_level
 
 COUNT = 1100  # More than one step takes.
+ALL = {"state": ["dead", "delivered", "discarded", "filtered"], "apply_filter": True}
 COUNTERS = ("backlog", "delivered", "dead", "discarded", "filtered")
 
 
@@ -62,7 +63,7 @@ def test_a_replay_is_counted_at_once_and_a_cancel_leaves_all_as_it_was(node, rec
     else:
         seconds = 600 if obstacle == "in flight" else 0
         receiver.behaviour = lambda _: Reply(400, after_seconds=seconds)
-    assert replay(node)["matched"] == node.publisher_state(1)["backlog"] == COUNT
+    assert replay(node, **ALL)["matched"] == node.publisher_state(1)["backlog"] == COUNT
     wait_until(lambda: obstacle in ("paused", "down") or replayed(receiver), "it has tried")
     assert "cancelled; it had already sent 0 of" in on_terminal(node, "replay", "cancel", "2")
     if obstacle == "paused":
@@ -80,7 +81,7 @@ def test_a_replay_is_counted_at_once_and_a_cancel_leaves_all_as_it_was(node, rec
 def test_a_cancel_takes_nothing_from_a_retry_or_the_next_replay(node, receiver):
     discarded = [each["id"] for each in node.messages("state=discarded")]
     node.post("/api/publishers/1/pause")
-    replay(node)
+    replay(node, **ALL)
     node.post("/api/messages/1/retry")
     node.delete("/api/replays/2")
     node.post("/api/publishers/1/resume")
@@ -100,7 +101,7 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
     node.post("/api/publishers/1/pause")
     node.publish_many(range(30))
     replay(node, action="discard")
-    replay(node)
+    replay(node, **ALL)
     said = on_terminal(node, "replay", "cancel", "2")
     node.wait_backlog(1, 30)
     assert ("had already sent 0 of" if queued else "done: 0 delivered") in said
@@ -115,13 +116,13 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
 
 def test_a_discard_finds_all_that_an_earlier_replay_queues(node):
     node.post("/api/publishers/1/pause")
-    node.post("/api/publishers/1/replay", {})
+    node.post("/api/publishers/1/replay", ALL)
     assert replay(node, action="discard", state="retrying")["matched"] == COUNT
 
 
 def test_a_later_limit_of_the_topic_takes_nothing_from_a_replay(node, receiver):
     receiver.behaviour = slow(600)
-    replay(node)
+    replay(node, **ALL)
     limit = {"max_backlog_bytes": 2**20, "when_full": "forget_settled"}
     assert node.request("PATCH", "/api/topics/orders", limit).status == 200
     large = {"topic": "orders", "payload": "x" * 50_000}
@@ -134,5 +135,5 @@ def test_a_later_limit_of_the_topic_takes_nothing_from_a_replay(node, receiver):
 @pytest.mark.nightly
 def test_a_replay_reaches_good_messages_behind_many_that_fail(node, receiver):
     receiver.behaviour = lambda request: (fail(404) if request.message_id < 1050 else ok)(request)
-    replay(node)
+    replay(node, **ALL)
     wait_until(lambda: COUNT in replayed(receiver), "the last one is sent", timeout=150)

@@ -44,7 +44,9 @@ def test_list_and_results(node, new_receiver):
     )
     one = ended(node, replay(node, first)["id"])
     nothing["apply_filter"] = False
-    assert one["request"] == nothing
+    assert one["request"] == {
+        **nothing, "state": ["ambiguous", "dead", "delivered", "filtered"], "apply_filter": True
+    }
     assert one["action"] == "send" and one["topic"] == "orders"
     results = ("matched", "done", "delivered", "dead", "ambiguous", "discarded")
     assert [one[name] for name in results] == [5, 5, 5, 0, 0, 0]

@@ -2958,7 +2958,7 @@ export interface components {
             from?: unknown;
             /** @description The last message, inclusive, given like `from`. */
             to?: unknown;
-            /** @description One state or an array of states. The default is all that the action accepts: ambiguous, dead, discarded, delivered and filtered for `send`; pending, retrying, ambiguous and dead for `discard`. */
+            /** @description One state or an array of states. For `send`, the default is ambiguous, dead, delivered and filtered, within the publisher's filter: discarded messages are sent only if you name that state. For `discard`, it is pending, retrying, ambiguous and dead. */
             state?: components["schemas"]["DeliveryState"][] | components["schemas"]["DeliveryState"] | null;
             /** @description Only deliveries whose last error is of this class. */
             class?: components["schemas"]["FailureClass"] | null;

@@ -19,7 +19,13 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const request = replay.request
     const states = request.state ?? []
     const usual = replay.action === 'discard' ? 'undelivered' : 'delivered, failed and discarded'
-    const which = states.length === 0 ? usual : `the ${list(states.map((state) => words[state] ?? term(state)))}`
+    // The server fills these in if a replay names no state.
+    const isUsual = [...states ].sort().join() === 'ambiguous,dead,delivered,filtered' &&
+                    request.apply_filter === true
+    const which = isUsual ? 'delivered and failed'
+                  : states.length === 0
+                      ? usual
+                      : `the ${list(states.map((state) => words[state] ?? term(state)))}`
     const from = end(request.from, now, zone)
     const to = end(request.to, now, zone)
     const verb = replay.action === 'discard' ? 'This job discards' : 'This replay resends'

@@ -53,7 +53,7 @@ static void expect_outcome(struct pipeline_fixture *fixture, enum delivery_state
     assert_int_equal(fixture->effects.outcomes[0].attempt.status, status);
 }
 
-static void test_the_other_secret_never_leads_to_a_retry(void **state)
+static void test_a_dead_status_stands_only_if_the_other_secret_is_rejected_too(void **state)
 {
     static const struct {
         enum attempt_class class;
@@ -63,12 +63,12 @@ static void test_the_other_secret_never_leads_to_a_retry(void **state)
         {ATTEMPT_OK, 200, DELIVERY_DELIVERED, DELIVERY_DELIVERED},
         {ATTEMPT_HTTP_4XX, DEAD_STATUS, DELIVERY_DEAD, DELIVERY_DEAD},
         {ATTEMPT_HTTP_4XX, 401, DELIVERY_DEAD, DELIVERY_DEAD},
-        {ATTEMPT_HTTP_5XX, 500, DELIVERY_DEAD, DELIVERY_DEAD},
-        {ATTEMPT_HTTP_4XX, 429, DELIVERY_DEAD, DELIVERY_DEAD},
-        {ATTEMPT_HTTP_5XX, 503, DELIVERY_DEAD, DELIVERY_DEAD},
-        {ATTEMPT_CONNECT, 0, DELIVERY_DEAD, DELIVERY_DEAD},
-        {ATTEMPT_HTTP_5XX, 504, DELIVERY_DEAD, DELIVERY_AMBIGUOUS},
-        {ATTEMPT_TIMEOUT, 0, DELIVERY_DEAD, DELIVERY_AMBIGUOUS},
+        {ATTEMPT_HTTP_5XX, 500, DELIVERY_RETRYING, DELIVERY_RETRYING},
+        {ATTEMPT_HTTP_4XX, 429, DELIVERY_RETRYING, DELIVERY_RETRYING},
+        {ATTEMPT_HTTP_5XX, 503, DELIVERY_RETRYING, DELIVERY_RETRYING},
+        {ATTEMPT_CONNECT, 0, DELIVERY_RETRYING, DELIVERY_RETRYING},
+        {ATTEMPT_HTTP_5XX, 504, DELIVERY_RETRYING, DELIVERY_AMBIGUOUS},
+        {ATTEMPT_TIMEOUT, 0, DELIVERY_RETRYING, DELIVERY_AMBIGUOUS},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -80,10 +80,6 @@ static void test_the_other_secret_never_leads_to_a_retry(void **state)
             assert_true(answer(&fixture, INBOX_SECRET_OLD, cases[i].class, cases[i].status));
             expect_outcome(&fixture, wanted,
                            wanted == DELIVERY_DEAD ? DEAD_STATUS : cases[i].status);
-            /* A replay must be flagged if the second request may have arrived. */
-            assert_int_equal(fixture.effects.outcomes[0].attempt.maybe_duplicate,
-                             wanted == DELIVERY_DEAD &&
-                                 cases[i].at_most_once == DELIVERY_AMBIGUOUS);
             fixture_close(&fixture);
         }
     }
@@ -102,13 +98,13 @@ static void test_a_request_that_may_have_arrived_gets_no_second_secret(void **st
     }
 }
 
-static void test_a_pause_between_the_requests_lets_the_dead_status_stand(void **state)
+static void test_a_pause_between_the_requests_leads_to_a_retry(void **state)
 {
     struct pipeline_fixture fixture;
     (void)state;
     open_and_reject(&fixture, AT_LEAST_ONCE);
     pipeline_pause(fixture.pipeline, true);
-    expect_outcome(&fixture, DELIVERY_DEAD, DEAD_STATUS);
+    expect_outcome(&fixture, DELIVERY_RETRYING, DEAD_STATUS);
     fixture_close(&fixture);
 }
 
@@ -128,9 +124,9 @@ static void test_the_dead_status_of_a_replaced_target_does_not_count(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_other_secret_never_leads_to_a_retry),
+        cmocka_unit_test(test_a_dead_status_stands_only_if_the_other_secret_is_rejected_too),
         cmocka_unit_test(test_a_request_that_may_have_arrived_gets_no_second_secret),
-        cmocka_unit_test(test_a_pause_between_the_requests_lets_the_dead_status_stand),
+        cmocka_unit_test(test_a_pause_between_the_requests_leads_to_a_retry),
         cmocka_unit_test(test_the_dead_status_of_a_replaced_target_does_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
