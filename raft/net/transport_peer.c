@@ -270,6 +270,11 @@ bool peer_note_duplicate(struct peer *peer, const char *source)
     return identity_is_duplicate(&peer->duplicates, now, alive);
 }
 
+static const char *tls_text(const struct secure *secure)
+{
+    return secure_has_certificates(secure) ? "yes" : secure != NULL ? "secret" : "no";
+}
+
 void peer_reached(struct peer *peer)
 {
     for (unsigned i = 0; i < CHANNELS; i++)
@@ -280,5 +285,5 @@ void peer_reached(struct peer *peer)
     peer->logged_connected = true;
     LOG_INFO("transport", "connected to a member", FIELD_U64("node", handshake_node(peer->id)),
              FIELD_TEXT("address", peer->text),
-             FIELD_TEXT("tls", peer->channels[0].secure != NULL ? "yes" : "no"));
+             FIELD_TEXT("tls", tls_text(peer->channels[0].secure)));
 }

@@ -203,6 +203,26 @@ void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials, const char *
     wire_continue(wire, secure_new(credentials, host));
 }
 
+int wire_establish(struct wire *wire, struct error *error)
+{
+    struct wire_tls *tls = wire->tls;
+    for (;;) {
+        bool is_done;
+        size_t length = 0;
+        int rc = secure_establish(tls->secure, &is_done, error);
+        if (rc == 0)
+            rc = write_plain(wire, secure_output(tls->secure), error);
+        if (rc != 0 || is_done)
+            return rc;
+        rc = read_plain(wire, tls->input, sizeof tls->input, &length, error);
+        if (rc == 0 && length == 0)
+            rc = error_set(error, ERR_UNAVAILABLE, "the other node has closed the connection");
+        if (rc != 0)
+            return rc;
+        secure_feed(tls->secure, slice_of(tls->input, length));
+    }
+}
+
 static int write_encrypted(const struct wire *wire, struct slice bytes, struct error *error)
 {
     struct secure *secure = wire->tls->secure;

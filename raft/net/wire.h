@@ -27,6 +27,8 @@ int wire_adopt(int file, struct wire *ret, struct error *error);
  * session. */
 void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials, const char *host);
 void wire_continue(struct wire *wire, struct secure *secure);
+/* Completes the TLS handshake of a keyed connection, after wire_continue(). */
+int wire_establish(struct wire *wire, struct error *error);
 /* Ends a blocked read or write. Another thread may call it. */
 void wire_interrupt(const struct wire *wire);
 void wire_close(struct wire *wire); /* Any thread may call it. A zeroed wire is fine. */

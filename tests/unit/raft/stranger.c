@@ -1,5 +1,6 @@
 #include "stranger.h"
 
+#include "raft/net/encryption.h"
 #include "station.h"
 
 #include <arpa/inet.h>
@@ -14,6 +15,17 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+/* The TLS that has followed a socket's handshake, by descriptor; NULL: none. */
+static struct secure *keyed[4096];
+
+static int as_new(int fd)
+{
+    assert_in_range(fd, 0, sizeof keyed / sizeof *keyed - 1);
+    secure_free(keyed[fd]);
+    keyed[fd] = NULL;
+    return fd;
+}
 
 static struct sockaddr_in on_loopback(uint16_t port)
 {
@@ -31,7 +43,7 @@ int stranger_dial(uint16_t port)
     assert_true(fd >= 0);
     assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
-    return fd;
+    return as_new(fd);
 }
 
 int stranger_listen(uint16_t *ret_port)
@@ -49,7 +61,13 @@ int stranger_listen(uint16_t *ret_port)
 
 void stranger_send(int fd, const void *bytes, size_t length)
 {
-    ssize_t sent = send(fd, bytes, length, MSG_NOSIGNAL);
+    if (keyed[fd] != NULL) {
+        assert_int_equal(secure_write(keyed[fd], slice_of(bytes, length), &(struct error){0}), 0);
+        struct slice encrypted = secure_output(keyed[fd]);
+        bytes = encrypted.data;
+        length = encrypted.length;
+    }
+    ssize_t sent = length == 0 ? 0 : send(fd, bytes, length, MSG_NOSIGNAL);
     assert_true(sent == (ssize_t)length || sent < 0);
 }
 
@@ -98,7 +116,7 @@ static bool has_come(void *context)
     if (fd < 0)
         return false;
     assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
-    shaking->fd = fd;
+    shaking->fd = as_new(fd);
     return true;
 }
 
@@ -151,6 +169,18 @@ static bool has_shaken(void *context)
     return false;
 }
 
+static bool is_established(void *context)
+{
+    const struct shaking *shaking = context;
+    uint8_t bytes[4096];
+    bool is_done;
+    ssize_t got = read(shaking->fd, bytes, sizeof bytes);
+    secure_feed(keyed[shaking->fd], slice_of(bytes, got > 0 ? (size_t)got : 0));
+    assert_int_equal(secure_establish(keyed[shaking->fd], &is_done, &(struct error){0}), 0);
+    stranger_send(shaking->fd, NULL, 0);
+    return is_done;
+}
+
 int stranger_shake(uv_loop_t *loop, int fd, const struct handshake_options *options,
                    struct ssl_ctx_st *credentials)
 {
@@ -163,6 +193,10 @@ int stranger_shake(uv_loop_t *loop, int fd, const struct handshake_options *opti
         shaking.secure =
             secure_new(credentials, options->role == HANDSHAKE_DIALER ? "127.0.0.1" : NULL);
     station_run_until(loop, has_shaken, &shaking);
+    if (credentials == NULL && (keyed[shaking.fd] = encryption_begin(&shaking.handshake)) != NULL) {
+        station_run_until(loop, is_established, &shaking);
+        uv_run(loop, UV_RUN_NOWAIT); /* The other side reads the last message. */
+    }
     secure_free(shaking.secure);
     return shaking.fd;
 }

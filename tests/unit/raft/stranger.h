@@ -14,7 +14,7 @@ int stranger_dial(uint16_t port);
 /* Listens on some port. */
 int stranger_listen(uint16_t *ret_port);
 
-/* As much as the line takes. */
+/* As much as the line takes; encrypted, if the handshake has led to TLS with the secret's key. */
 void stranger_send(int fd, const void *bytes, size_t length);
 /* Reads what there is, up to so much; the sum. */
 size_t stranger_read(int fd, size_t length);
