@@ -14,8 +14,6 @@
 /* Returns whether the URL can go into a request unchanged. If so, sets *ret_path to its
  * path and query, which may be empty. */
 bool request_head_takes(struct slice url, struct slice *ret_path);
-/* Returns whether the URL's host can go into a request unchanged, whatever the path. */
-bool request_head_takes_host(struct slice url);
 
 /* Writes the head of a request with a body. `headers` are in libcurl's form: "name;" has an
  * empty value, and "name:" leaves the header out. */
