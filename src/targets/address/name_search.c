@@ -21,7 +21,7 @@ static void move_to(struct name_search *search, int position)
 {
     bool is_plain = position == search->plain_at;
     const char *last =
-        is_plain ? search->host : search->list->domains[position - (position > search->plain_at)];
+        is_plain ? search->plain : search->list->domains[position - (position > search->plain_at)];
     search->position = position;
     snprintf(search->name, sizeof search->name, "%s%s%s%s", is_plain ? "" : search->host,
              is_plain ? "" : ".", last, is_absolute(last) ? "" : ".");
@@ -38,11 +38,13 @@ static int position_of(struct name_search *search, const char *name)
 }
 
 void name_search_begin(struct name_search *search, const struct search_list *list, const char *host,
-                       const char *found_as)
+                       const char *found_as, bool is_short)
 {
     bool is_plain_first = is_absolute(host) || count_dots(host) >= list->ndots;
     *search = (struct name_search){.list = list,
                                    .host = host,
+                                   .plain = is_short ? found_as : host,
+                                   .is_short = is_short,
                                    .count = is_absolute(host) ? 1 : list->count + 1,
                                    .plain_at = is_plain_first ? 0 : list->root_at};
     search->found_at = position_of(search, found_as);
@@ -58,7 +60,7 @@ bool name_search_next(struct name_search *search, enum name_miss miss)
         /* The old addresses belong to this name, so only its answer says whether they are
          * still valid. */
         search->has_failed = miss != NAME_ABSENT;
-        if (search->has_failed)
+        if (search->has_failed || (search->is_short && search->position != search->plain_at))
             return false;
     }
     /* After a timeout skip the other domains, each of which would take as long. */

@@ -12,6 +12,10 @@ class Lookups:
         self.node, self._port, self._publishers = node, free_port(), {}
         node.topic()
 
+    def at_another_port(self, host):
+        self._port, self._publishers = free_port(), {}
+        return self(host)
+
     def __call__(self, host):
         if host not in self._publishers:
             target = f"http://{host}:{self._port}/{len(self._publishers)}"

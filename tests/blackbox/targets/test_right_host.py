@@ -144,6 +144,33 @@ def test_no_failure_moves_a_working_target_to_a_public_domain(start, names, fail
     assert "orders.shop" not in names.asked
 
 
+@pytest.mark.parametrize("resolv_conf", [POD, ""], ids=["same", "without the search list"])
+def test_an_absent_service_is_not_replaced_by_a_public_domain(names, hosts, new_node, resolv_conf):
+    """Each port may lead to another sender thread, which has never seen the name."""
+    names.ttl = 1
+    names.addresses |= {SERVICE: [RIGHT], "orders.shop": [STRANGER]}
+    names.file.write_text(f"nameserver {names.host}\n{POD}")
+    look_up = Lookups(new_node("--sender-threads=8", prefix=names.prefix(hosts, "node")))
+    assert look_up("orders.shop") == {RIGHT}
+    del names.addresses[SERVICE]
+    names.file.write_text(f"nameserver {names.host}\n{resolv_conf}")
+    wait_until(lambda: look_up("orders.shop") != {RIGHT}, "the old address is given up")
+    for _ in range(8):
+        assert look_up.at_another_port("ORDERS.shop") == set()
+    assert look_up("orders.shop") == set() and "orders.shop" not in names.asked
+    assert look_up("orders.shop.") == {STRANGER}
+    names.addresses[SERVICE] = [MOVED]
+    wait_until(lambda: look_up("orders.shop") == {MOVED}, "the Service is back")
+
+
+def test_a_public_name_with_few_dots_works_in_a_pod(start, names):
+    names.addresses["myservice.com"] = [RIGHT]
+    look_up = start(POD)
+    assert look_up("myservice.com") == {RIGHT}
+    names.addresses["myservice.com"] = [MOVED]
+    wait_until(lambda: look_up("myservice.com") == {MOVED}, "it is looked up again")
+
+
 @pytest.mark.parametrize("kind, address", [(TYPE_A, RIGHT), (TYPE_AAAA, "::1")])
 def test_a_failure_for_its_only_family_does_not_move_a_target(start, names, kind, address):
     names.addresses |= {SERVICE: [address], "orders.shop": [STRANGER]}

@@ -30,7 +30,7 @@ static void expect_names(const char *file, const char *host, enum name_miss miss
     struct name_search search;
     struct encoder asked = {0};
     use(file);
-    name_search_begin(&search, &list, host, "crm.elsewhere.");
+    name_search_begin(&search, &list, host, "crm.elsewhere.", false);
     do {
         encoder_bytes(&asked, slice_text(search.name));
         encoder_u8(&asked, ' ');
@@ -64,10 +64,10 @@ static int answer_of(int world, int position)
 static bool obeys(int world, int last, bool remembers)
 {
     struct name_search before, search;
-    name_search_begin(&before, &list, "crm", NULL);
+    name_search_begin(&before, &list, "crm", NULL, false);
     while (before.position < last)
         assert_true(name_search_next(&before, NAME_ABSENT));
-    name_search_begin(&search, &list, "crm", remembers ? before.name : NULL);
+    name_search_begin(&search, &list, "crm", remembers ? before.name : NULL, false);
     int answer = answer_of(world, 0);
     while (answer != FOUND && name_search_next(&search, (enum name_miss)answer))
         answer = answer_of(world, search.position);
@@ -100,11 +100,50 @@ static void test_only_an_answer_moves_a_host_to_another_name(void **state)
     assert_int_not_equal(count_breaches(false), 0);
 }
 
+static void test_a_host_is_short_if_found_before_it_was_tried_alone(void **state)
+{
+    struct name_search search;
+    (void)state;
+    for (size_t file = 0; file < sizeof files / sizeof *files; file++) {
+        bool was_alone = false;
+        use(files[file]);
+        name_search_begin(&search, &list, "crm", NULL, false);
+        do {
+            was_alone |= strcmp(search.name, "crm.") == 0;
+            assert_int_equal(name_search_finds_short(&search), !was_alone);
+        } while (name_search_next(&search, NAME_ABSENT));
+    }
+}
+
+/* That holds for all answers, and for search lists that have changed since. */
+static void test_a_short_host_is_asked_for_in_full_and_never_alone(void **state)
+{
+    static const char *const all_files[] = {"search a b c", "search a . b c",
+                                            "search b\noptions ndots:0", "search a c", ""};
+    struct name_search search;
+    (void)state;
+    for (size_t file = 0; file < sizeof all_files / sizeof *all_files; file++) {
+        use(all_files[file]);
+        for (int world = 0; world < WORLDS; world++) {
+            bool has_asked = false;
+            name_search_begin(&search, &list, "crm", "crm.b.", true);
+            do {
+                assert_string_not_equal(search.name, "crm.");
+                assert_true(file != 0 || !has_asked);
+                has_asked |= strcmp(search.name, "crm.b.") == 0;
+            } while (name_search_next(&search, answer_of(world, search.position) % FOUND));
+            assert_true(has_asked);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_come_in_the_order_of_glibc),
         cmocka_unit_test(test_only_an_answer_moves_a_host_to_another_name),
+        cmocka_unit_test(test_a_host_is_short_if_found_before_it_was_tried_alone),
+        cmocka_unit_test(test_a_short_host_is_asked_for_in_full_and_never_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
