@@ -11,7 +11,9 @@ import pytest
 from cluster import PATIENT, Cluster
 from node import Node, wait_until
 from receiver import Reply
+from senders import SECRET, signed
 from steps.clustering import REAL_MONOTONIC, Clock, library
+from steps.inbox import send
 from steps.upgrade import wait_level
 
 AHEAD_SECONDS = 600
@@ -276,3 +278,62 @@ def test_a_cluster_whose_time_is_ahead_of_the_corrected_clock_reports_it():
         wait_until(is_reported, "the time is reported")
     finally:
         node.close()
+
+
+def later(**span):
+    now = datetime.datetime.now(datetime.timezone.utc)
+    return (now + datetime.timedelta(**span)).isoformat()
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_clock_that_is_wrong_for_a_moment_deletes_no_token(new_node, tmp_path):
+    def create(name, **more):
+        made = node.post("/api/tokens", {"name": name, "role": "admin", **more})
+        return made.json()["data"]["token"]
+
+    def names():
+        return {each["name"] for each in node.get("/api/tokens").json()["data"]}
+
+    clock = Clock(tmp_path, "+0")
+    node = new_node(prefix=clock.prefix)
+    node.token = create("ops")
+    create("shop", expires_at=later(days=90))
+    clock.set("+365d")
+    node.wait_log("clock has jumped ahead")
+    time.sleep(2.5)  # The leader looks for expired tokens each second.
+    clock.set("+0")
+    create("brief", expires_at=later(seconds=5))
+    wait_until(lambda: "brief" not in names(), "a token that has really expired is removed")
+    assert names() == {"ops", "shop"}
+
+
+@pytest.mark.release_only("two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_cluster_whose_time_is_ahead_sends_no_scheduled_message_early(
+    new_node, receiver, tmp_path
+):
+    def message(payload, **span):
+        return {"topic": "orders", "payload": payload, "schedule_at": later(**span)}
+
+    node = new_node(prefix=Clock(tmp_path, "+20d").prefix)
+    wait_level(node)
+    node.topic(inbox="github", inbox_secret=SECRET, inbox_delay_seconds=60)
+    publisher = node.publisher(receiver.url)["id"]
+    node.kill()
+    node.prefix = []
+    node.start()
+    for headers in {}, {"idempotency-key": "a"}:
+        refused = node.post("/api/schedule_messages", message("early", days=7), headers)
+        assert refused.status == 409 and "too early" in refused.json()["detail"], refused
+    for accepted in message("overdue", days=-1), message("waits", days=30):
+        assert node.post("/api/schedule_messages", accepted).status == 201
+    lines = [message("early", days=7), {"topic": "orders", "payload": "plain"}]
+    body = "".join(json.dumps(line) + "\n" for line in lines)
+    answer = node.post("/api/messages/batch", body, {"content-type": "application/x-ndjson"})
+    early, plain = map(json.loads, answer.body.splitlines())
+    assert early["error"]["status"] == 409 and "id" in plain
+    assert send(node, "orders", b'"webhook"', signed("github", b'"webhook"')).status == 200
+    receiver.wait_requests(3)
+    node.wait_backlog(publisher)
+    assert {each.body for each in receiver.requests} == {b'"overdue"', b'"plain"', b'"webhook"'}
