@@ -1066,7 +1066,7 @@ export interface paths {
         };
         /**
          * Download a backup
-         * @description Streams this node's whole state, as of the start of the download. A follower first catches up with the leader, and returns 503 if it cannot. A node that knows no leader adds the header `postoffice-warning`, because its state may be old. The file holds payloads, secrets and credentials unencrypted. Only a complete download can be restored, which `postoffice backup` and `postoffice check` verify. A backup that breaks off lacks its last chunk; over HTTP/1.0 and HTTP/2 it is reset.
+         * @description Streams this node's whole state, as of the start of the download. A follower first catches up with the leader, and returns 503 if it cannot. So does a node that knows no leader, because it may lack acknowledged messages. The file holds payloads, secrets and credentials unencrypted. Only a complete download can be restored, which `postoffice backup` and `postoffice check` verify. A backup that breaks off lacks its last chunk; over HTTP/1.0 and HTTP/2 it is reset.
          */
         get: operations["getBackup"];
         put?: never;
@@ -4022,6 +4022,8 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The cluster's time is ahead of the leader's clock and past `schedule_at`, so the message would be sent too early. Nothing was stored. */
+            409: components["responses"]["Conflict"];
             /** @description The message exceeds `--max-message-bytes` (1 MiB by default). */
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -4095,6 +4097,8 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             /** @description The topic does not exist, or `payload` has more than `--max-bulk-messages` elements. */
             406: components["responses"]["NotAcceptable"];
+            /** @description The cluster's time is ahead of the leader's clock and past `schedule_at`, so the message would be sent too early. Nothing was stored. */
+            409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             422: components["responses"]["KeyReused"];
@@ -4208,6 +4212,8 @@ export interface operations {
             400: components["responses"]["Invalid"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            /** @description The cluster's time is ahead of the leader's clock and past `schedule_at`, so the message would be sent too early. Nothing was stored. */
+            409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             422: components["responses"]["KeyReused"];
@@ -6479,7 +6485,7 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description true: a single node leaves corrupted messages out. Otherwise corruption aborts the download.
+                 * @description true: the node sends what it has. One that knows no leader then adds the header `postoffice-warning` instead of returning 503. A single node leaves corrupted messages out, which otherwise abort the download.
                  * @example true
                  */
                 incomplete?: boolean;
