@@ -3,6 +3,7 @@
  * No end opens without TLS, nobody reads or changes the message, and the stranger never gets in. */
 #include "fuzz.h"
 
+#include "base/slice_parse.h"
 #include "raft/net/encryption.h"
 
 #include <xxhash.h>

@@ -171,13 +171,30 @@ static SSL *post(void)
 /* Each resumed handshake gives a new session, but does not verify the certificate. */
 static void test_resuming_does_not_postpone_the_next_full_handshake(void **state)
 {
+    struct tls_credentials both = fixture.credentials;
     (void)state;
+    fixture.credentials = (struct tls_credentials){0};
+    tls_credentials_set(&fixture.credentials, (struct slice){0}, (struct slice){0},
+                        both.authorities);
+    tls_credentials_close(&both);
     for (int i = 0; i < 9; i++) {
         SSL *server = post();
         assert_int_equal(SSL_session_reused(server), i % 4 != 0);
         connections_close_idle(fixture.connections);
         SSL_free(server);
         now_ms += TLS_SESSION_MS / 4;
+    }
+}
+
+/* The server would not see the certificate's chain. */
+static void test_no_session_is_resumed_with_a_client_certificate(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        SSL *server = post();
+        assert_false(SSL_session_reused(server));
+        connections_close_idle(fixture.connections);
+        SSL_free(server);
     }
 }
 
@@ -201,6 +218,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_resuming_does_not_postpone_the_next_full_handshake,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_no_session_is_resumed_with_a_client_certificate,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_an_idle_connection_shows_no_certificate_and_closes,
                                         set_up, tear_down),
