@@ -8,6 +8,7 @@ import { Name } from '../parts/name.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
 import { count, counted } from '../words/number.ts'
+import { isAbandoned } from '../words/verdict.ts'
 import { OrderWarning } from './order-warning.tsx'
 
 export type HostAction = 'pause' | 'resume' | 'replay'
@@ -42,7 +43,7 @@ async function plan(host: string, action: HostAction): Promise<Step[]> {
     const all = (await askList<PublisherPage>('api/publishers', { host }, Infinity)).value.data
     if (action !== 'replay') {
         return all
-            .filter(({ active }) => active === (action === 'pause'))
+            .filter((one) => (action === 'pause' ? one.active || isAbandoned(one) : !one.active))
             .map((publisher) => {
                 const remark = publisher.active ? `${count(publisher.backlog)} waiting` : (publisher.state_reason ?? '')
                 return { publisher, remark, matched: 0, complete: true, body: {} }
