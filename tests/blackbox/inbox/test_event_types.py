@@ -1,10 +1,12 @@
 """A message shows the type of its event, wherever its sender puts it."""
 
 import json
+import re
 from urllib.parse import urlencode
 
 import pytest
 
+from node import ROOT
 from steps.api import on_terminal
 from steps.cli import good, run_at
 from steps.inbox import inbox, post, send
@@ -122,3 +124,25 @@ def test_a_narrow_terminal_keeps_the_payload_rather_than_the_type(node):
     node.publisher("http://127.0.0.1:1/", active=False)
     node.publish("x" * 200, attributes={"type": "customer.subscription.trial_will_end"})
     assert '"xxx' in on_terminal(node, "search", columns=50)
+
+
+def test_the_manuals_filters_look_at_every_event_of_a_webhook(shared, name):
+    def hubspot(*types):
+        return [{"subscriptionType": each} for each in types]
+
+    def meta(*entries):
+        return {"entry": [{"changes": [{"field": one} for one in each]} for each in entries]}
+
+    wanted = "contact.creation"
+    webhooks = [
+        [hubspot("deal.deletion"), hubspot(wanted), hubspot("deal.deletion", wanted)],
+        [meta(["calls"]), meta(["calls", "messages"]), meta(["calls"], ["messages"])],
+    ]
+    section = (ROOT / "docs/senders.md").read_text().split("## Event types")[1].split("\n## ")[0]
+    filters = re.findall(r"```json\n(.*)\n```", section)
+    for number, (text, bodies) in enumerate(zip(filters, webhooks, strict=True)):
+        topic = shared.topic(f"{name}-{number}")["name"]
+        shared.publish_many(bodies, topic)
+        body = {"topic": topic, "target": "http://127.0.0.1:9/", "filter": json.loads(text)}
+        preview = shared.post("/api/publishers/preview", body).json()["data"]
+        assert (preview["examined"], preview["matched"]) == (3, 2)
