@@ -19,8 +19,9 @@ static unsigned least(unsigned one, unsigned other)
 static unsigned distance(const char *one, const char *other)
 {
     unsigned rows[3][LENGTH_MAX + 1]; /* The last three letters of `one`, in turn. */
-    size_t length = strlen(other);
-    if (length > LENGTH_MAX)
+    size_t length = strlen(other), own = strlen(one);
+    /* Words whose lengths differ by more than CHANGES_MAX are never alike. */
+    if (length > LENGTH_MAX || own > length + CHANGES_MAX || length > own + CHANGES_MAX)
         return UINT32_MAX;
     for (unsigned i = 0; i <= length; i++)
         rows[0][i] = i;

@@ -120,7 +120,8 @@ void request_body_message(struct slice body, enum body_schedule schedule,
                           struct message *ret_message, struct backend_publish *ret_publish)
 {
     struct body_fields fields;
-    if (body_fields_scan(&fields, body, names, arena, problem))
+    if (limits->skips_unknown ? body_fields_pick(&fields, body, names, arena, problem)
+                              : body_fields_scan_message(&fields, body, names, arena, problem))
         read_message(&fields, schedule, limits, attributes, ret_message, ret_publish);
 }
 
@@ -228,7 +229,7 @@ void request_body_bulk(struct slice body, const struct body_limits *limits, stru
     struct message shared;
     struct slice topic;
     size_t bytes;
-    if (!body_fields_scan(&fields, body, names, arena, problem))
+    if (!body_fields_scan_message(&fields, body, names, arena, problem))
         return;
     bool sound = read_shared(&fields, BODY_NOW_OR_LATER, attributes, &shared, &topic, &bytes);
     const struct json_value *list = body_fields_value(&fields, "payload");

@@ -99,13 +99,12 @@ void problem_header(struct problem *problem, const char *name, const char *text)
     add(problem, (struct problem_error){.field = name, .text = text, .place = PROBLEM_IN_HEADER});
 }
 
-void problem_warn(struct problem *problem, struct slice field, const char *similar)
+void problem_warn(struct problem *problem, struct slice field)
 {
     struct problem_warnings *warnings = &problem->warnings;
     if (warnings->count == PROBLEM_WARNINGS_MAX)
         return;
-    warnings->fields[warnings->count] = field;
-    warnings->similar[warnings->count++] = similar;
+    warnings->fields[warnings->count++] = field;
 }
 
 void problem_advise(struct problem *problem, const char *field, const char *text)
@@ -114,7 +113,7 @@ void problem_advise(struct problem *problem, const char *field, const char *text
     if (warnings->count == PROBLEM_WARNINGS_MAX)
         return;
     warnings->texts[warnings->count] = text;
-    problem_warn(problem, slice_text(field), NULL);
+    problem_warn(problem, slice_text(field));
 }
 
 struct mapping {
@@ -265,17 +264,14 @@ void problem_write_warnings(const struct problem_warnings *warnings, struct json
     json_write_name(json, "warnings");
     json_write_begin(json, '[');
     for (unsigned i = 0; i < warnings->count; i++) {
-        const char *similar = warnings->similar[i];
-        char words[128];
-        snprintf(words, sizeof words, "is not a field of this request and was ignored%s%s%s",
-                 similar == NULL ? "" : ": maybe \"", similar == NULL ? "" : similar,
-                 similar == NULL ? "" : "\" was meant");
+        const char *text = warnings->texts[i];
         struct encoder pointer = {0};
-        if (warnings->fields[i].length > 0 || warnings->texts[i] == NULL)
+        if (warnings->fields[i].length > 0 || text == NULL)
             write_step(&pointer, warnings->fields[i]);
         json_write_begin(json, '{');
         json_member_text(json, "pointer", encoder_slice(&pointer));
-        json_member_string(json, "detail", warnings->texts[i] != NULL ? warnings->texts[i] : words);
+        json_member_string(json, "detail",
+                           text != NULL ? text : "is not a field of this request and was ignored");
         json_write_end(json, '}');
         encoder_close(&pointer);
     }

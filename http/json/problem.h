@@ -10,8 +10,7 @@
  * null pointer, and `parameter` or `header` instead. Without errors of fields, `data.errors` has
  * the detail under "detail".
  *
- * On the original's routes, unknown members of the body are listed as `warnings`, also after a
- * success.
+ * Ignored members of a message, and advice, are listed as `warnings`, also after a success.
  * Thread: any. Texts are borrowed until the problem is written. */
 #ifndef POSTOFFICE_HTTP_PROBLEM_H
 #define POSTOFFICE_HTTP_PROBLEM_H
@@ -45,8 +44,6 @@ struct problem_error {
 
 struct problem_warnings {
     struct slice fields[PROBLEM_WARNINGS_MAX];
-    /* The client may have meant these; NULL: no name is similar. */
-    const char *similar[PROBLEM_WARNINGS_MAX];
     const char *texts[PROBLEM_WARNINGS_MAX]; /* NULL: the field was ignored. */
     unsigned count;
 };
@@ -80,7 +77,7 @@ void problem_pointer(struct problem *problem, const char *field, struct slice po
 void problem_parameter(struct problem *problem, const char *name, const char *text);
 void problem_header(struct problem *problem, const char *name, const char *text);
 /* Adds a member of the body that is ignored. */
-void problem_warn(struct problem *problem, struct slice field, const char *similar);
+void problem_warn(struct problem *problem, struct slice field);
 /* Adds a warning about a field that is accepted, or with "" about the whole request. */
 void problem_advise(struct problem *problem, const char *field, const char *text);
 

@@ -1,5 +1,5 @@
-/* publisher_advice.h - warns of options of a publisher that are valid, but cannot do what their author
- * probably wants. No I/O. Thread: any. */
+/* publisher_advice.h - warns of options of a publisher that work, but may not do what their author
+ * wants. No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_PUBLISHER_ADVICE_H
 #define POSTOFFICE_HTTP_PUBLISHER_ADVICE_H
 
@@ -16,7 +16,6 @@ struct advice_context {
     struct topic_options topic;
     const struct event_types *event_types; /* The list of --event-types-file; may be NULL. */
     bool by_customer;
-    uint64_t now_ms;
     struct arena *arena; /* Holds the texts of the warnings. */
 };
 

@@ -90,6 +90,39 @@ static void on_one(struct request *request, const struct backend_result *result)
     send_one(request, result, 200);
 }
 
+/* jq and JavaScript write a field as data.object.id, which would be taken for a header's name. The
+ * value that the topic already has passes. */
+static void refuse_dots(struct request *request, const char *name, struct slice place,
+                        struct slice stored, struct problem *problem)
+{
+    struct encoder text = {0};
+    if (place.length == 0 || place.data[0] == '/' ||
+        memchr(place.data, '.', place.length) == NULL || slice_equal(place, stored))
+        return;
+    (void)slice_take_prefix(&place, ".");
+    encoder_print(&text, "has dots, but is no JSON pointer: for a field of the body, write /");
+    for (size_t i = 0; i < place.length; i++)
+        encoder_u8(&text, place.data[i] == '.' ? '/' : place.data[i]);
+    problem_field(problem, name,
+                  (const char *)arena_copy(&request->arena, encoder_slice(&text)).data);
+    encoder_close(&text);
+}
+
+/* inbox_challenge is exempt, because it can name a parameter such as hub.challenge. */
+static void refuse_dotted_places(struct request *request, struct slice name,
+                                 const struct inbox_options *inbox, struct problem *problem)
+{
+    static const struct inbox_options none = {0};
+    const struct backend *backend = request_backend(request);
+    if (problem->status != 0)
+        return;
+    const struct topic *topic = backend->topic_find(backend->context, name);
+    const struct inbox_options *stored = topic != NULL ? &topic->options.inbox : &none;
+    refuse_dots(request, "inbox_id", inbox->id, stored->id, problem);
+    refuse_dots(request, "inbox_scope", inbox->scope, stored->scope, problem);
+    refuse_dots(request, "inbox_key", inbox->key, stored->key, problem);
+}
+
 void topic_create(struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -99,6 +132,7 @@ void topic_create(struct request *request)
     if (target_password_is_masked(options.origin_host))
         problem_field(&problem, "origin_host", secret_only_mask);
     identity_check_topic(request, options.name, &problem);
+    refuse_dotted_places(request, options.name, &options.inbox, &problem);
     if (!request_failed(request, &problem))
         backend->topic_create(backend->context, request_wait(request, on_created), &options);
 }
@@ -138,6 +172,7 @@ static void change_or_compare(struct request *request, bool compares)
     struct backend_topic_change change;
     request_body_topic_change(request->body, &request->arena, &problem, &change);
     change.if_match = entity_tag_condition(request, &problem);
+    refuse_dotted_places(request, request->parameter, &change.options.inbox, &problem);
     if (problem.status == 0 && change.options.when_full == WHEN_FULL_DROP_OLDEST &&
         backend->topic_collapses(backend->context, request->parameter))
         problem_advise(

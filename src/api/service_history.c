@@ -47,6 +47,13 @@ struct slice service_publisher_topic(void *context, uint32_t publisher_id)
     return topic == NULL ? slice_of(NULL, 0) : topic->options.name;
 }
 
+const struct publisher_options *service_publisher_options(void *context, uint32_t publisher_id)
+{
+    struct service *service = context;
+    const struct catalog_publisher *found = catalog_publisher(service->parts.catalog, publisher_id);
+    return found == NULL ? NULL : &found->publisher.options;
+}
+
 struct slice service_publisher_target(void *context, uint32_t publisher_id, struct arena *arena)
 {
     struct service *service = context;

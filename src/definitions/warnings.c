@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "http/json/request_body.h"
 #include "http/routes/publisher_advice.h"
+#include "http/routes/publisher_futility.h"
 
 #include <stdlib.h>
 
@@ -41,6 +42,43 @@ static struct event_types event_types_of(const json_t *session, struct arena *ar
     return types;
 }
 
+/* Returns the set of options that the change gives. */
+static uint64_t read_options(const struct change *change, struct arena *arena,
+                             struct problem *problem, struct publisher_options *ret)
+{
+    struct backend_publisher_create create;
+    struct backend_publisher_change patch;
+    struct slice body = text_in(arena, change->body);
+    if (change->kind == CHANGE_CREATE) {
+        request_body_publisher(body, arena, problem, &create);
+        *ret = create.options;
+        return UINT64_MAX;
+    }
+    request_body_publisher_change(body, arena, problem, &patch);
+    *ret = patch.options;
+    return patch.given;
+}
+
+char *warnings_futility(const struct plan *plan, const struct change *change)
+{
+    struct arena arena = {0};
+    struct problem ignored = {0}, problem = {0};
+    struct publisher_options options;
+    struct encoder text = {0};
+    const struct topic_options topic = topic_of(plan, change->entry, &arena);
+    (void)read_options(change, &arena, &ignored, &options);
+    /* These may be sent unchanged, which only the node can tell. */
+    if (change->kind != CHANGE_CREATE)
+        options.headers = options.target = slice_of(NULL, 0);
+    publisher_refuse_futile(&options, NULL, &topic, clock_wall_ms(), &problem);
+    if (problem.error_count > 0)
+        encoder_print(&text, "%s: %s", problem.errors[0].field, problem.errors[0].text);
+    char *refusal = text.length > 0 ? strdup(encoder_text(&text)) : NULL;
+    encoder_close(&text);
+    arena_close(&arena);
+    return refusal;
+}
+
 json_t *warnings_of_change(const struct plan *plan, const struct change *change,
                            const json_t *session)
 {
@@ -51,18 +89,10 @@ json_t *warnings_of_change(const struct plan *plan, const struct change *change,
                                            .event_types = &types,
                                            .by_customer =
                                                slice_is(member_of(session, "role"), "subscribe"),
-                                           .now_ms = clock_wall_ms(),
                                            .arena = &arena};
-    struct slice body = text_in(&arena, change->body);
-    if (change->kind == CHANGE_CREATE) {
-        struct backend_publisher_create create;
-        request_body_publisher(body, &arena, &problem, &create);
-        publisher_advise(&create.options, UINT64_MAX, &context, &problem);
-    } else {
-        struct backend_publisher_change patch;
-        request_body_publisher_change(body, &arena, &problem, &patch);
-        publisher_advise(&patch.options, patch.given, &context, &problem);
-    }
+    struct publisher_options options;
+    uint64_t given = read_options(change, &arena, &problem, &options);
+    publisher_advise(&options, given, &context, &problem);
     struct encoder out = {0};
     struct json_writer json = json_writer_of(&out);
     json_write_begin(&json, '{');

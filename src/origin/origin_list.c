@@ -74,7 +74,8 @@ static void identify(const struct origin_list *list, struct slice id, uint32_t i
 static void read_message(const struct origin_list *list, struct slice json, struct slice id,
                          uint32_t index, struct arena *arena, struct origin_message *ret)
 {
-    const struct body_limits limits = {.message_bytes_max = list->message_bytes_max};
+    const struct body_limits limits = {.message_bytes_max = list->message_bytes_max,
+                                       .skips_unknown = true};
     struct encoder attributes = {0};
     struct problem problem = {0};
     struct backend_publish publish = {0};
@@ -135,7 +136,7 @@ static void read_entry(const struct origin_list *list, struct slice json, struct
     static const char *const names[] = {"id", "bulk", "payload", NULL};
     struct problem problem = {0};
     struct body_fields fields;
-    if (!body_fields_scan(&fields, json, names, arena, &problem)) {
+    if (!body_fields_pick(&fields, json, names, arena, &problem)) {
         entry->problem = "is not an object with id, topic and payload";
         return;
     }

@@ -34,7 +34,6 @@ class Client:
             "from_now": "false",
             "seconds_timeout": 5,
             "seconds_retry": 1,
-            "only_the_original_knew_it": 1,
         }
         return self._post("/api/publishers/", {**body, **more})
 

@@ -93,8 +93,8 @@ def test_longest_name_and_all_its_characters(shared, name):
     assert shared.topic(longest)["name"] == longest
 
 
-def test_unknown_fields_are_ignored(shared, name):
-    assert shared.topic(name, colour="red")["name"] == name
+def test_unknown_fields_are_refused(shared, name):
+    assert_problem(shared.post("/api/topics", {"name": name, "colour": "red"}), 400)
 
 
 def test_duplicate_member_is_malformed(shared, name):

@@ -39,12 +39,14 @@ def test_the_suggested_publisher_of_an_inbox_keeps_its_order(node, flags, orderi
     assert (publisher["body_format"], publisher["ordering"]) == ("original", ordering)
 
 
-def test_a_place_with_dots_gets_a_warning_with_its_pointer(node):
+def test_a_place_with_dots_is_refused_with_its_pointer(node):
     inbox(node, "in", "token")
     for option in "inbox_key", "inbox_id", "inbox_scope":
-        for place, warns in ("data.object.id", True), ("x-id", False), ("/a.b", False):
-            told = warnings_of(node.request("PATCH", "/api/topics/in", {option: place}))
-            assert ("write /data/object/id" in told.get(f"/{option}", "")) == warns, told
+        for place, refused in ("data.object.id", True), ("x-id", False), ("/a.b", False):
+            answer = node.request("PATCH", "/api/topics/in", {option: place})
+            assert (answer.status == 400) == (b"write /data/object/id" in answer.body) == refused
+    made = node.post("/api/topics", {"name": "new", "inbox": "token", "inbox_key": ".id"})
+    assert made.status == 400 and b"write /id" in made.body
 
 
 def test_a_test_of_an_original_body_says_that_it_has_no_signature(node, new_receiver):

@@ -15,7 +15,7 @@ from steps.upgrade import wait_level
 
 pytestmark = pytest.mark.sanitize
 
-TEMPLATE = '{"text": "{{/topic}}: {{/payload/who}}{{/no}}", "total": "{{/payload/total}}"}'
+TEMPLATE = '{"text": "{{/topic}}: {{/payload/who}}{{/payload/no}}", "total": "{{/payload/total}}"}'
 
 
 @pytest.fixture
@@ -92,7 +92,7 @@ def test_a_bad_template_or_publisher_is_refused(orders):
         assert words in faults_of(orders.post("/api/publishers", body))["body_template"]
 
 
-def test_what_can_never_match_gets_a_warning(orders, receiver):
+def test_what_can_never_match_is_refused(orders, receiver):
     orders.topic("in", inbox="token")
     orders.publisher(receiver.url, body_format="envelope")
     orders.publish(1)
@@ -111,8 +111,8 @@ def test_what_can_never_match_gets_a_warning(orders, receiver):
     ]):
         body = {"topic": topic, "target": f"{receiver.url}/{number}", "active": False, **options}
         answer = orders.post("/api/publishers", body)
-        assert answer.status == 201, answer
-        assert [each["pointer"] for each in answer.json().get("warnings", [])] == warned
+        assert answer.status == (400 if warned else 201), answer
+        assert [each["pointer"] for each in answer.json().get("errors", [])] == warned
 
 
 @pytest.mark.release_only("the sanitizer keeps freed memory")

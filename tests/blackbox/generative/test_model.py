@@ -142,6 +142,7 @@ class Life(RuleBasedStateMachine):
         self.budget = {"restore": 1, "compact": 2, "restart": 6, "run_a_copy": 1}  # These are slow.
         self.budget["apply_definitions"] = 2
         body = {"name": self.name, "inbox": "github", "inbox_secret": SECRET}
+        body["inbox_key"] = "x-never-sent"  # The order of keys needs one; these come by the API.
         site.ask("POST", "/api/topics", {**body, "indexed_fields": ["/bad"]})
 
     @without_repetition()

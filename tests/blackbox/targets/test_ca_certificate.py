@@ -115,13 +115,14 @@ def test_it_covers_a_token_url_only_of_the_same_origin(trusting, own, name, requ
     assert failure(trusting, made) == "tls"
 
 
-def test_it_gets_a_warning_if_all_its_certificates_have_expired(trusting, own, name):
+def test_it_is_refused_if_all_its_certificates_have_expired(trusting, own, name):
     wait_level(trusting)
     trusting.topic(name)
     made = trusting.publisher("https://127.0.0.1:9/", name)["id"]
     old, new = own.issue("old", expired=True)[0].read_text(), own.file.read_text()
     for pem in (old, old + new, new + old):
-        assert (b"has expired" in patch(trusting, made, ca_certificate=pem).body) == (pem == old)
+        answer = patch(trusting, made, ca_certificate=pem)
+        assert (answer.status == 400) == (b"has expired" in answer.body) == (pem == old)
 
 
 def test_its_expiry_is_a_field_a_metric_and_an_event(node, own):

@@ -1332,7 +1332,7 @@ export interface components {
             };
             warnings?: components["schemas"]["Warnings"];
         };
-        /** @description Unknown fields that were ignored, and values that are probably a mistake. Absent if there are none. */
+        /** @description Unknown fields of a message that were ignored, and values that are probably a mistake. Absent if there are none. */
         Warnings: {
             /**
              * @description The field, as a JSON pointer.
@@ -1355,7 +1355,7 @@ export interface components {
         };
         /** @example orders */
         TopicName: string;
-        /** @description Unknown fields are ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400. */
         TopicCreate: {
             /** @description 1 to 255 characters of `A-Z a-z 0-9 . _ ~ -`. */
             name: components["schemas"]["TopicName"];
@@ -1681,7 +1681,7 @@ export interface components {
                 [key: string]: unknown;
             };
         };
-        /** @description Unknown fields are ignored, and listed in `warnings`. A blank option means its default. */
+        /** @description An unknown field returns 400, and so does an option that can never work. A blank option means its default. */
         PublisherCreate: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -1692,7 +1692,7 @@ export interface components {
             type?: "http" | "pubsub" | "postoffice" | "" | null;
             /** @description false: the publisher is created paused. Default: true. */
             active?: boolean | null;
-            /** @description A unique name. One that is taken or invalid is left out, with a warning. */
+            /** @description A unique name of `A-Z a-z 0-9 . _ -` that begins with a letter or digit, and is not a number. */
             name?: string | null;
             /**
              * Format: int64
@@ -1727,7 +1727,7 @@ export interface components {
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. A message also ages while the publisher is paused, and then expires when it is resumed. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time for which messages gather. Only the latest of each ordering key is then sent. Needs `ordering`. Default: none. */
             collapse_seconds?: number | null;
@@ -1818,9 +1818,9 @@ export interface components {
         };
         /** @description Absent options are not changed; a blank one is set to its default. */
         PublisherChange: {
-            /** @description A unique name of `A-Z a-z 0-9 . _ -` that begins with a letter or digit, and is not a number. A PATCH refuses a taken or invalid name; a POST leaves it out with a warning. */
+            /** @description A unique name of `A-Z a-z 0-9 . _ -` that begins with a letter or digit, and is not a number. */
             name?: string | null;
-            /** @description false pauses, true resumes, and null changes nothing. */
+            /** @description false pauses, true resumes, and null changes nothing. Like any pause, false stops the discarding of a disabled endpoint's messages. */
             active?: boolean | null;
             /** @description true: return 400 for the `secret` that was replaced last. Definitions files use this so that they cannot undo a rotation. */
             refuse_replaced_secret?: boolean | null;
@@ -1850,7 +1850,7 @@ export interface components {
             guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text, for example who owns the receiver. */
             description?: string | null;
-            /** @description The age at which an undelivered message becomes a dead letter, even during an outage, but not while the publisher is paused. Default: none. */
+            /** @description The age at which an undelivered message becomes a dead letter, even during an outage. A message also ages while the publisher is paused, and then expires when it is resumed. Default: none. */
             expire_after_seconds?: number | null;
             /** @description Time for which messages gather. Only the latest of each ordering key is then sent. Needs `ordering`. Default: none. */
             collapse_seconds?: number | null;
@@ -2565,7 +2565,7 @@ export interface components {
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
-        /** @description Unknown fields are ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
         MessagePublish: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2580,7 +2580,7 @@ export interface components {
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description Unknown fields are ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
         MessagePublishBulk: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2595,7 +2595,7 @@ export interface components {
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description Unknown fields are ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
         MessageSchedule: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];

@@ -194,12 +194,11 @@ test('an edit starts again from somebody else’s, and a warning is dismissed', 
     await press(page, 'start again from their version')
     await until('the field has theirs', async () => (await page.getByLabel('Description').inputValue()) === 'theirs')
 
-    await unfold(page, 'Which messages')
-    await page.getByLabel('Filter', { exact: true }).fill('{"attributes": {"type": "order.*"}}')
+    await page.getByLabel('Target', { exact: true }).fill('127.0.0.1:9/edits')
     await press(page, 'Save')
-    await says(page, /which is no wildcard/)
+    await says(page, /has no scheme/)
     await press(page, 'Dismiss')
-    await page.getByText(/which is no wildcard/).waitFor({ state: 'detached' })
+    await page.getByText(/has no scheme/).waitFor({ state: 'detached' })
 })
 
 test('commands and secrets are copied', async (t) => {

@@ -14,7 +14,7 @@ const shop = once(async () => {
     const customer = (await cluster.api('POST', '/api/tokens', { name: 'acme', role: 'subscribe', topics: ['orders'] })).data.token
     const create = async (name, more) =>
         (await cluster.api('POST', '/api/publishers', { topic: 'orders', name, target: `${receiver.url}/${name}`, ...more })).id
-    const visit = (t, address, token = cluster.token) => open(t, cluster.nodes[0].url, address, { token })
+    const visit = (t, address, token = cluster.token) => open(t, cluster.nodes[0].url, address, { token, expected: [/status of 400/] })
     return { cluster, receiver, customer, create, visit }
 })
 
@@ -24,8 +24,9 @@ test('the preview follows what is typed, and nothing is saved or sent', async (t
     const page = await visit(t, `publishers/${id}/edit`)
     const preview = page.getByRole('region', { name: 'Preview' })
     await unfold(page, 'Which messages', 'The request')
-    await page.getByLabel('Filter').fill('{"attributes": {"type": "order.*"}}')
+    await page.getByLabel('Filter').fill('{"attributes": {"type": "order"}}')
     await says(preview, '0 of the newest 3 messages match.')
+    await page.getByLabel('Filter').fill('{"attributes": {"type": "order.*"}}')
     await says(preview, /^Filter: .* no wildcard/)
     assert.equal(await page.getByRole('button', { name: 'Dismiss' }).count(), 0)
     await page.getByLabel('Filter').fill('{"attributes": {"type": "order.paid"}}')

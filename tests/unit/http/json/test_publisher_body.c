@@ -225,7 +225,8 @@ static void test_change_errors(void **state)
                 "from_now: cannot be changed after the publisher was created");
     read_change("{\"colour\":1,\"seconds_timeot\":2}");
     body_expect("400 colour: is not a field of this request; "
-                "seconds_timeot: is not a field of this request");
+                "seconds_timeot: is not a field of this request: "
+                "maybe \"seconds_timeout\" was meant");
     read_change("{\"target\":null,\"active\":\"\"}");
     body_expect("400 active: can't be blank; target: can't be blank");
     read_change("[]");

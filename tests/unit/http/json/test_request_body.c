@@ -55,7 +55,7 @@ static void test_topic(void **state)
 {
     (void)state;
     read_topic("{\"name\":\"a.b_c~d-1\",\"origin_host\":\"x.org\","
-               "\"recovery_enabled\":true,\"unknown\":[1e999]}");
+               "\"recovery_enabled\":true}");
     body_expect("0");
     assert_true(slice_is(topic.name, "a.b_c~d-1"));
     assert_true(slice_is(topic.origin_host, "x.org"));
