@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import test from 'node:test'
 import { until } from '../cluster.mjs'
-import { clipboard, copied, once, open, press, says, startCluster, unfold } from '../world.mjs'
+import { clipboard, copied, once, open, press, says, startCluster } from '../world.mjs'
 
 const node = once(async () => {
     const { cluster, receiver } = await startCluster(1)
