@@ -93,7 +93,7 @@ test('access', async (t) => {
 
 test('access to the portal, with an open card and the result of a test', async (t) => {
     const { cluster } = await world()
-    const { token } = (await cluster.api('POST', '/api/tokens', { name: 'payer', role: 'subscribe', topics: ['payments'] })).data
+    const { token } = await cluster.api('POST', '/api/tokens', { name: 'payer', role: 'subscribe', topics: ['payments'] })
     const page = await open(t, cluster.nodes[0].url, '', { ...options, token })
     await page.getByRole('button', { name: 'Details' }).first().click()
     assert.deepEqual(await faultsOf(page), [])

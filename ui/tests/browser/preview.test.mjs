@@ -11,7 +11,7 @@ const shop = once(async () => {
     for (const [type, payload] of [['order.paid', {}], ['order.paid', { id: 'A-7' }], ['user.new', { id: 'U-1' }]]) {
         await cluster.api('POST', '/api/messages', { topic: 'orders', payload, attributes: { type } })
     }
-    const customer = (await cluster.api('POST', '/api/tokens', { name: 'acme', role: 'subscribe', topics: ['orders'] })).data.token
+    const customer = (await cluster.api('POST', '/api/tokens', { name: 'acme', role: 'subscribe', topics: ['orders'] })).token
     const create = async (name, more) =>
         (await cluster.api('POST', '/api/publishers', { topic: 'orders', name, target: `${receiver.url}/${name}`, ...more })).id
     const visit = (t, address, token = cluster.token) => open(t, cluster.nodes[0].url, address, { token, expected: [/status of 400/] })
@@ -92,7 +92,7 @@ test('a copy names its receivers, and a first attempt cannot be tried now', asyn
 test('a typo in the filter of a publisher that has delivered shows until a message matches', async (t) => {
     const { cluster, create, visit } = await shop()
     await cluster.api('POST', '/api/topics', { name: 'typos' })
-    const { token } = (await cluster.api('POST', '/api/tokens', { name: 'typist', role: 'subscribe', topics: ['typos'] })).data
+    const { token } = await cluster.api('POST', '/api/tokens', { name: 'typist', role: 'subscribe', topics: ['typos'] })
     await create('other', { topic: 'typos' })
     const id = await create('worked', { topic: 'typos' })
     const publish = (type) => cluster.api('POST', '/api/messages', { topic: 'typos', payload: 1, attributes: { type } })
