@@ -12,11 +12,8 @@ from steps.api import assert_problem
 OPERATIONS = openapi.load().operations
 PATHS = sorted({each.path for each in OPERATIONS})
 READS = [each for each in OPERATIONS if each.method == "GET" and not each.streams]
-# Those of the original take any member; what it lacked does not.
-LENIENT = {
-    "createTopic", "createPublisher", "publishMessage", "publishBulk", "scheduleMessage",
-    "previewNewPublisher",  # It takes what createPublisher takes.
-}  # fmt: skip
+# An extra field must not cost a producer its messages.
+LENIENT = {"publishMessage", "publishBulk", "scheduleMessage"}
 PROBES = ("/livez", "/readyz", "/readyz/write", "/api/health")
 
 
