@@ -14,6 +14,7 @@ struct publisher_activity {
     uint32_t followers;
     bool awaits_handshake; /* A request waits until the node has time for its TLS handshake. */
     bool has_scaled;       /* Concurrent requests have not slowed the target down. */
+    bool rejects_batches;  /* The last failure was an error response to several messages. */
     double rate_per_second;
     double published_per_second;
     double latency_ms; /* The mean latency; negative: there were no requests lately. */

@@ -260,6 +260,8 @@ static void decide(struct service *service, uint64_t ticket, enum command_type t
         service_refuse(service, ticket, rc, field, field == NULL ? NULL : no_such_publisher);
         return;
     }
+    if (type == COMMAND_DISCARD)
+        leadership_expect_discard(service->parts.leadership, publisher_id, id, clock_wall_ms());
     struct command_decision decision = {.message_id = id, .publisher_id = publisher_id};
     command_decision_encode(proposer_begin(service->parts.proposer), type, clock_wall_ms(),
                             &decision);

@@ -4,12 +4,12 @@
 #include "src/delivery/common/batch_id.h"
 #include "src/delivery/pipeline/pipeline_internal.h"
 
-void __real_batch_share_attempt(struct slot *slot);
-void __wrap_batch_share_attempt(struct slot *slot);
-void __wrap_batch_share_attempt(struct slot *slot)
+void __real_batch_share_attempt(struct pipeline *pipeline, struct slot *slot);
+void __wrap_batch_share_attempt(struct pipeline *pipeline, struct slot *slot);
+void __wrap_batch_share_attempt(struct pipeline *pipeline, struct slot *slot)
 {
     if (mutant_now != MUTANT_BATCH_UNMARKED)
-        __real_batch_share_attempt(slot);
+        __real_batch_share_attempt(pipeline, slot);
     if (mutant_now == MUTANT_BATCH_UNHALVED && slot->outcome.attempt.status == 500)
         slot->request_count = 1;
 }

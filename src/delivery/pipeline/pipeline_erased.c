@@ -13,10 +13,18 @@ static void forget_answer(struct pipeline *pipeline)
         attempt_forget_answer(&pipeline->controller.breaker.circuit.error);
 }
 
+void pipeline_expect_erasure(struct pipeline *pipeline)
+{
+    for (uint32_t at = 0; at < pipeline->slots.capacity; at++)
+        pipeline->slots.array[at].may_be_erased = true;
+    (void)attempt_forget_answer(&pipeline->halved.attempt);
+}
+
 bool pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint32_t count,
                      uint64_t now_ms)
 {
     bool sending = false;
+    pipeline_expect_erasure(pipeline);
     for (uint32_t at = 0; at < pipeline->slots.capacity; at++) {
         struct slot *slot = &pipeline->slots.array[at];
         for (uint32_t i = 0; slot->shared != NULL && i < count; i++) {

@@ -102,5 +102,12 @@ bool leadership_may_have_due(const struct leadership *leadership, uint32_t topic
 /* Releases the topic's scheduled messages that are due, so that new messages line up behind
  * them. Call it before proposing messages with the time `now_ms`. */
 void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);
+/* Proposes to take back the messages that are open for batches but not in flight, because apply
+ * discards no open message. Call it just before proposing a discard. An id of 0 stands for any. */
+void leadership_expect_discard(struct leadership *leadership, uint32_t publisher_id,
+                               uint64_t message_id, uint64_t now_ms);
+/* Keeps the responses to the topic's open batches out of the log, because they may quote a message
+ * and would be applied after its erasure. Call it just before proposing an erasure. */
+void leadership_expect_erasure(struct leadership *leadership, uint32_t topic_id);
 
 #endif

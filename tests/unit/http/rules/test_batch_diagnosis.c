@@ -32,9 +32,7 @@ static enum cause cause(void)
 
 static bool advises(const char *words)
 {
-    struct diagnosis diagnosis = diagnose(&view, &activity, NOW_MS);
-    bool has_words = strstr(diagnosis.advice, words) != NULL;
-    return has_words;
+    return strstr(diagnose(&view, &activity, NOW_MS).advice, words) != NULL;
 }
 
 static void test_limits_of_requests_are_not_compared_with_messages(void **state)
@@ -89,6 +87,22 @@ static void test_a_recent_timeout_advises_a_lower_chunk_size_whatever_came_after
     assert_false(advises("chunk_size"));
 }
 
+static void test_no_message_is_blamed_for_the_failure_of_its_batch(void **state)
+{
+    (void)state;
+    view.publisher.options.ordering = ORDERING_STRICT;
+    view.counts.retrying = view.counts.ordered_waits = 1;
+    view.counts.last_error =
+        (struct attempt){.number = 1, .class = ATTEMPT_HTTP_5XX, .status = 500};
+    view.counts.last_error_ms = NOW_MS - 100;
+    assert_true(advises("discard it"));
+    activity.rejects_batches = true;
+    assert_int_equal(cause(), CAUSE_BLOCKED);
+    assert_true(advises("lower chunk_size") && !advises("discard"));
+    const struct diagnosis diagnosis = diagnose(&view, &activity, NOW_MS);
+    assert_non_null(strstr(diagnosis.text, "500 for a batch"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -98,6 +112,7 @@ int main(void)
                                begin),
         cmocka_unit_test_setup(test_a_recent_timeout_advises_a_lower_chunk_size_whatever_came_after,
                                begin),
+        cmocka_unit_test_setup(test_no_message_is_blamed_for_the_failure_of_its_batch, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
