@@ -127,9 +127,9 @@ class Delivery:
         "cloudevents": "CloudEvent",
     }
 
-    def __init__(self, document):
+    def __init__(self, document, webhook="message"):
         self._document = document
-        self._item = document.content["webhooks"]["message"]["post"]
+        self._item = document.content["webhooks"][webhook]["post"]
         self.headers = {each["name"]: each for each in self._item["parameters"]}
 
     def check(self, request, body_format, own=()):
@@ -152,8 +152,11 @@ class Delivery:
     def _check_body(self, request, content_type, body_format):
         reference = {"$ref": f"#/components/schemas/{self.SCHEMAS[body_format]}"}
         schema = self._item["requestBody"]["content"][content_type]["schema"]
+        bodies = json.loads(request.body) if "items" in schema else [json.loads(request.body)]
+        schema = schema.get("items", schema)
         assert reference in schema.get("anyOf", [schema])
-        self._document.validate(reference, json.loads(request.body))
+        for body in bodies:
+            self._document.validate(reference, body)
 
 
 class Document:

@@ -1266,6 +1266,26 @@ export interface paths {
     };
 }
 export interface webhooks {
+    batch: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Several messages to the target of a publisher with `batch`
+         * @description Each item has the publisher's body_format. The response counts for all items. A request that fails is halved, and a retry may group the items differently.
+         */
+        post: operations["deliverBatch"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     message: {
         parameters: {
             query?: never;
@@ -6928,6 +6948,73 @@ export interface operations {
                 content?: never;
             };
             400: components["responses"]["Invalid"];
+        };
+    };
+    deliverBatch: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description Standard Webhooks: names this group of messages. Deduplicate by the items' own ids instead. */
+                "webhook-id": string;
+                /** @description Standard Webhooks: time of this attempt, in seconds since 1970. */
+                "webhook-timestamp": number;
+                /** @description Standard Webhooks: present if the publisher has a secret. */
+                "webhook-signature"?: string;
+                /** @description The messages' topic. */
+                "postoffice-topic": components["schemas"]["TopicName"];
+                /** @description Any of the items may have arrived before. */
+                "postoffice-maybe-duplicate"?: "true";
+                /** @description The id of the replay that sends all these messages. */
+                "postoffice-replay"?: number;
+                /** @description The only item is a test message. */
+                "postoffice-test"?: "true";
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": (components["schemas"]["Payload"] | components["schemas"]["PayloadWithAttributes"] | components["schemas"]["Envelope"])[];
+                "application/cloudevents-batch+json": components["schemas"]["CloudEvent"][];
+                "application/x-ndjson": string;
+            };
+        };
+        responses: {
+            /** @description Pauses the publisher. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description No item was processed. The publisher sends smaller batches. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description No item was processed. The publisher slows down and obeys Retry-After. */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description All items are delivered. */
+            "2XX": {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description A failure, after which the items are flagged as possible duplicates. Only a message that fails alone uses an attempt. */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
         };
     };
     deliverMessage: {
