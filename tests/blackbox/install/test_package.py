@@ -112,10 +112,10 @@ def test_its_life(system, package, receiver, tmp_path):
     follow(system, package, installing)
     assert told(system, "ActiveState") == "inactive"
 
-    edit = r"sed -i -E 's/^#(POSTOFFICE_(LISTEN|API_TOKENS_FILE)=)/\1/'"
-    token = re.search(r"po_\S+", follow(system, package, replace(starting, editor=edit)))[0]
+    token = re.search(r"po_\S+", follow(system, package, replace(starting, editor="true")))[0]
     client = ["env", f"POSTOFFICE_TOKEN={token}", "postoffice"]
     assert told(system, "ActiveState") == "active"
+    assert "401" in system.run("sh", "-c", "! postoffice topic list")
     system.run(*client, "topic", "create", "orders", "--origin-host=example.com")
     system.run(
         *client, "publisher", "create", "--topic=orders", f"--target=http://{ADDRESS}:8000/"
