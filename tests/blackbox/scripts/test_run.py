@@ -12,7 +12,7 @@ import urllib.request
 
 import pytest
 
-from node import BINARY, PATIENCE, ROOT, environment, free_port, wait_until
+from node import BINARY, PATIENCE, ROOT, Node, environment, free_port, run_program, wait_until
 
 RUN = ROOT / "scripts" / "run"
 
@@ -172,3 +172,23 @@ def test_a_cluster_grows_and_shrinks(tmp_path):
             assert len(folders) == nodes
         finally:
             assert script.stop() == 0, script.words
+
+
+def test_a_cluster_has_a_secret_and_starts_again_with_a_token(script, tmp_path):
+    script.wait_words(r"Ctrl-C stops all nodes")
+    assert (tmp_path / "data" / "secret").stat().st_mode & 0o777 == 0o600
+    stranger = Node("--node-id=4", f"--initial-cluster=1=127.0.0.1:{script.port + 1}")
+    try:
+        stranger.start(wait=False).wait_log("secret")
+        assert not stranger.ready()
+    finally:
+        stranger.close()
+        stranger.remove()
+    url = f"--url=http://127.0.0.1:{script.port}"
+    assert run_program("token", "create", "--name=root", "--role=admin", url).returncode == 0
+    assert script.stop() == 0, script.words
+    again = Script(tmp_path / "data", port=script.port)
+    try:
+        again.wait_words(r"The cluster has tokens")
+    finally:
+        assert again.stop() == 0, again.words
