@@ -124,7 +124,7 @@ static int find_topic(struct service_read *read, struct view *view, struct topic
         rc = query_pipeline(view, publisher_id, arena, &pipeline, error);
     if (rc != 0)
         return rc;
-    read->result.topics.publisher_type = limited_publisher_type(&pipeline.publisher.options);
+    read->result.topics.is_vendors = limited_is_vendors(&pipeline.publisher.options);
     return query_topic(view, pipeline.publisher.topic_id, arena, topic, error);
 }
 
@@ -146,14 +146,14 @@ void service_topic_of(void *context, uint64_t ticket, enum backend_consistency c
     service_read_submit(read, consistency);
 }
 
-uint32_t service_publisher_types(void *context, struct slice name, uint32_t publisher_id)
+bool service_has_vendors_publisher(void *context, struct slice name, uint32_t publisher_id)
 {
     const struct catalog *catalog = ((struct service *)context)->parts.catalog;
     const struct topic *topic = catalog_topic_named(catalog, name);
     const struct catalog_publisher *each = NULL;
-    uint32_t types = 0;
     while (topic != NULL && (each = catalog_next_of_topic(catalog, topic->id, each)) != NULL)
-        if (publisher_id == 0 || each->publisher.id == publisher_id)
-            types |= 1u << limited_publisher_type(&each->publisher.options);
-    return types;
+        if ((publisher_id == 0 || each->publisher.id == publisher_id) &&
+            limited_is_vendors(&each->publisher.options))
+            return true;
+    return false;
 }

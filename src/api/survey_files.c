@@ -4,8 +4,9 @@
 #include "base/clock.h"
 #include "http/rules/reload_faults.h"
 
-static void add(struct survey *survey, uint32_t node_id, const char *flags, bool is_detached)
+static void add(struct survey *survey, uint32_t node_id, enum reloaded_file file, bool is_detached)
 {
+    const char *flags = reloaded_traits[file].flags;
     struct trouble_entry *entry = troubles_add(survey->list, TROUBLE_RELOAD);
     if (entry == NULL)
         return;
@@ -14,7 +15,9 @@ static void add(struct survey *survey, uint32_t node_id, const char *flags, bool
     entry->text = troubles_print(
         survey->list,
         is_detached ? "It cannot reload %s: the file was replaced, but its mount shows the old one."
-                    : "It cannot reload %s, so the change has not taken effect.",
+        : file == RELOADED_TOKENS ? "It cannot reload %s, so tokens may be refused, or a change "
+                                    "may not have taken effect."
+                                  : "It cannot reload %s, so the change has not taken effect.",
         flags);
     entry->advice = is_detached ? "Mount the file's directory instead of the file, and restart "
                                   "the container."
@@ -37,5 +40,5 @@ void survey_check_files(struct survey *survey, const struct backend_member *memb
     }
     for (unsigned i = 0; i < RELOADED_FILES; i++)
         if (((refused | detached) >> i & 1) != 0)
-            add(survey, member->id, reloaded_traits[i].flags, (detached >> i & 1) != 0);
+            add(survey, member->id, (enum reloaded_file)i, (detached >> i & 1) != 0);
 }

@@ -7,6 +7,7 @@
 #include "storage/model/target_place.h"
 
 #include <openssl/sha.h>
+#include <strings.h>
 
 /* Returns what follows the authority. */
 static struct slice path_of(struct slice url)
@@ -44,4 +45,39 @@ struct slice target_mask_path(struct slice url, struct arena *arena)
     struct slice masked = arena_copy(arena, encoder_slice(&out));
     encoder_close(&out);
     return masked;
+}
+
+static bool is_in_domain(const char *host, const char *domain)
+{
+    size_t length = strlen(host);
+    size_t tail = strlen(domain);
+    if (length > 0 && host[length - 1] == '.')
+        length--;
+    return length >= tail && strncasecmp(host + length - tail, domain, tail) == 0 &&
+           (length == tail || host[length - tail - 1] == '.');
+}
+
+bool target_is_credential(struct slice url)
+{
+    static const struct {
+        const char *domain;
+        const char *path; /* What the path contains. */
+    } webhooks[] = {
+        {"hooks.slack.com", "/"},
+        {"hooks.slack-gov.com", "/"},
+        {"discord.com", "/webhooks/"},
+        {"discordapp.com", "/webhooks/"},
+        {"webhook.office.com", "/"},
+        {"logic.azure.com", "/"},
+        {"api.powerplatform.com", "/powerautomate/"},
+    };
+    struct endpoint endpoint;
+    if (url.length == 0 || !endpoint_of_url(url, &endpoint))
+        return false;
+    struct slice path = path_of(url);
+    for (size_t i = 0; i < sizeof webhooks / sizeof *webhooks; i++)
+        if (is_in_domain(endpoint.host, webhooks[i].domain) &&
+            memmem(path.data, path.length, webhooks[i].path, strlen(webhooks[i].path)) != NULL)
+            return true;
+    return false;
 }

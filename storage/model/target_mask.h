@@ -17,5 +17,8 @@ bool target_path_is_masked(struct slice url);
  * with the stars is enough. Otherwise the fingerprint must follow, because the stars alone are an
  * ordinary path. */
 bool target_stands_for_secret(struct slice url, bool is_secret);
+/* Returns whether it is a webhook URL of Slack, Discord or Teams. `target_is_secret` is then true by
+ * default. */
+bool target_is_credential(struct slice url);
 
 #endif

@@ -21,7 +21,7 @@ try {
     await cluster.api('POST', '/api/topics', { name: 'acme' })
     for (const [name, type] of Object.entries(endpoints)) {
         const target = `http://${name}.acme.localhost${port}/webhooks`
-        await cluster.api('POST', '/api/publishers', { topic: 'acme', target, filter: { attributes: { type } } })
+        await cluster.api('POST', '/api/publishers', { topic: 'acme', target, of_customer: 'yes', filter: { attributes: { type } } })
     }
     for (let second = 0; second < seconds; second++) {
         if (second === seconds / 2) receiver.answer('books.acme.localhost', 503, 'Service Unavailable')

@@ -14,6 +14,7 @@ import pytest
 
 from certificates import Authority, client_context
 from node import run_program, wait_until
+from steps.access import new_token
 
 pytestmark = [pytest.mark.libraries, pytest.mark.sanitize]
 
@@ -96,9 +97,10 @@ def test_a_slow_reader_gets_it_whole(sealed):
 
 def test_a_long_answer_ends_with_the_connection(sealed):
     """HTTP/1.0 has no chunks."""
+    request = f"GET /api/backup HTTP/1.0\r\nauthorization: Bearer {new_token(sealed, 'a', 'admin')}"
     with handshake(sealed, sealed.tls) as connection:
         connection.settimeout(10)
-        connection.sendall(b"GET /api/backup HTTP/1.0\r\n\r\n")
+        connection.sendall(f"{request}\r\n\r\n".encode())
         answer = b"".join(iter(lambda: connection.recv(65536), b""))
     assert answer.startswith(b"HTTP/1.1 200 OK\r\n")
     assert b"transfer-encoding" not in answer.lower()

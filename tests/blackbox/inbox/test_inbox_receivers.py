@@ -108,9 +108,9 @@ def test_nothing_is_signed_for_customers_tests_or_what_a_link_brings(node, share
     customer = limited(node, name)
     own = node.publisher(f"{receiver.url}/own", name, body_format="original")["id"]
     customer.publisher(f"{receiver.url}/made", name, body_format="original")
-    moved = node.publisher(f"{receiver.url}/old", name, body_format="original")["id"]
+    moved = customer.publisher(f"{receiver.url}/old", name, body_format="original")["id"]
     assert patch(customer, moved, target=f"{receiver.url}/moved").status == 200
-    changed = node.publisher(f"{receiver.url}/changed", name)["id"]
+    changed = node.publisher(f"{receiver.url}/changed", name, of_customer="yes")["id"]
     assert patch(customer, changed, body_format="original").status == 200
     link(shared, node.url, name, bearer_token=node.token)
     assert node.post(f"/api/publishers/{own}/test", {}).status == 200

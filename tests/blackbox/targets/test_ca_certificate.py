@@ -90,7 +90,7 @@ def test_a_customer_sets_it_but_not_for_stored_credentials(node, own, endpoint):
     node.wait_state(node.publish(1)["id"], "delivered")
     assert "no certificate" in faults_of(patch(node, 1, ca_certificate=key))["ca_certificate"]
     assert "https://" in patch(node, 1, target="http://127.0.0.1:9/").body.decode()
-    vendors = node.publisher(url + "/vendor", bearer_token="secret")["id"]
+    vendors = node.publisher(url + "/vendor", bearer_token="secret", of_customer="yes")["id"]
     refused = patch(customer, vendors, ca_certificate=pem)
     assert refused.status >= 400 and b"bearer_token" in refused.body
 

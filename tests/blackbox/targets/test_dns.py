@@ -331,17 +331,15 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     named = f"http://internal.test:{internal.port}"
     oauth = {"oauth_token_url": named, "oauth_client_id": "a", "oauth_client_secret": "b"}
     own = vendor.publisher(f"{named}/own")["id"]
-    assert patch(customer, own, description="no new URL").status == 200
     vendor.publish(1)
     vendor.wait_backlog(own)
 
     made = customer.publisher(f"{named}/made")["id"]
-    moved = vendor.publisher(f"{named}/old", active=False)["id"]
+    moved = customer.publisher(f"{named}/old", active=False)["id"]
     assert patch(customer, moved, target=f"{named}/moved", active=True).status == 200
     with_token = customer.publisher(f"{outside.url}/oauth", **oauth)["id"]
-    put = vendor.publisher(f"{named}/put", active=False)["id"]
-    assert patch(customer, put, method="PUT", active=True).status == 200
-    for each in (made, moved, with_token, put):
+    confined = vendor.publisher(f"{named}/confined", of_customer="confined")["id"]
+    for each in (made, moved, with_token, confined):
         error = wait_until(lambda: vendor.publisher_state(each)["last_error"], "it is refused")
         assert "not a public address" in error["text"] and "--" not in error["text"]
     for literal in ({"target": internal.url}, {**oauth, "oauth_token_url": internal.url}):

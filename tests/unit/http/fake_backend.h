@@ -34,7 +34,7 @@ struct fake_backend {
      * fake says that it may not be any more when `revoked` is set. */
     const struct backend_caller *caller;
     bool revoked;
-    enum publisher_type publisher_type; /* A limited caller finds publishers of this type. */
+    bool is_vendors; /* The publishers that a limited caller finds are not a customer's. */
     /* Another node leads: requests are sent on, to this same server. */
     bool elsewhere;
     bool behind; /* This node may lack changes. */

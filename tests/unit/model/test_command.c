@@ -247,6 +247,20 @@ static void test_role_and_expiry_of_a_token_are_frozen(void **state)
     encoder_close(&out);
 }
 
+static void test_revocation_with_a_topic_is_frozen(void **state)
+{
+    struct encoder out = {0};
+    struct command_token_revoke revocation = {.token_id = 5, .deleted_topic_id = 7};
+    (void)state;
+    command_token_revoke_encode(&out, 1, &revocation);
+    assert_ends_with(&out, "\0\0\0\0\5\0\0\0\7\0\0\0", 12);
+    revocation = (struct command_token_revoke){0};
+    assert_int_equal(command_token_revoke_decode(slice_of("\5\0\0\0", 4), &revocation), 0);
+    assert_int_equal(revocation.token_id, 5);
+    assert_int_equal(revocation.deleted_topic_id, 0);
+    encoder_close(&out);
+}
+
 static void test_limit_of_keys_in_the_envelope_is_frozen(void **state)
 {
     struct encoder out = {0};
@@ -356,6 +370,7 @@ int main(void)
         cmocka_unit_test(test_fields_of_level_5_are_frozen),
         cmocka_unit_test(test_limits_of_a_topic_are_frozen),
         cmocka_unit_test(test_role_and_expiry_of_a_token_are_frozen),
+        cmocka_unit_test(test_revocation_with_a_topic_is_frozen),
         cmocka_unit_test(test_limit_of_keys_in_the_envelope_is_frozen),
         cmocka_unit_test(test_window_of_keys_behind_the_body_is_frozen),
     };

@@ -251,7 +251,10 @@ export interface paths {
         get: operations["getTopic"];
         put?: never;
         post?: never;
-        /** Delete a topic */
+        /**
+         * Delete a topic
+         * @description Also revokes every cluster token of the role `subscribe` that names the topic. A deletion that fails revokes nothing.
+         */
         delete: operations["deleteTopic"];
         options?: never;
         head?: never;
@@ -1156,7 +1159,7 @@ export interface paths {
         };
         /**
          * List audit entries
-         * @description Lists who changed what, newest first. Only the role `admin` sees entries about tokens. A topic-scoped token sees only the entries of its topics.
+         * @description Lists who changed what, newest first. A URL that was marked secret later is masked. Only the role `admin` sees entries about tokens. A topic-scoped token sees only the entries of its topics.
          */
         get: operations["listAudit"];
         put?: never;
@@ -1216,7 +1219,7 @@ export interface paths {
         };
         /**
          * Read the history
-         * @description Lists the last 30 days, newest first: topics and publishers that were created, changed, paused, resumed or deleted, circuit breakers that opened or closed, and elections. Nothing is known from before the node first ran a version with a history. At most 50,000 entries about circuit breakers are kept, and 50,000 others.
+         * @description Lists the last 30 days, newest first: topics and publishers that were created, changed, paused, resumed or deleted, circuit breakers that opened or closed, and elections. A URL is masked unless its publisher still shows it. Nothing is known from before the node first ran a version with a history. At most 50,000 entries about circuit breakers are kept, and 50,000 others.
          */
         get: operations["listHistory"];
         put?: never;
@@ -1762,11 +1765,11 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` may manage the publisher, which it can otherwise only read. That role always creates publishers with `yes`. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true for the webhook URLs of Slack, Discord and Teams, otherwise false. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
@@ -1885,11 +1888,11 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both. Changes by the role `subscribe` set this option, and that role cannot choose it. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` may manage the publisher, which it can otherwise only read. That role always creates publishers with `yes`. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true for the webhook URLs of Slack, Discord and Teams, otherwise false. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
@@ -6692,7 +6695,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The token is defined in a node's tokens file. */
+            /** @description The token is defined in a node's tokens file, or no token of role admin without an expiry would be left. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];

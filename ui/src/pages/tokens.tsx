@@ -223,7 +223,7 @@ function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }
             }}
         >
             <p>
-                Requests with this token are refused at once, on every node.
+                Requests with this token are refused at once. A node that is cut off shows it only the cluster’s status.
                 {session.value?.name === token.name
                     ? ' You are signed in with this token, so you will be signed out.'
                     : ''}

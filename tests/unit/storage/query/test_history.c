@@ -120,7 +120,9 @@ static void test_what_is_told(void **state)
     assert_int_equal(entries[3].row.time_ms, begin_ms + 11);
     expect_row(&entries[4].row, "publisher paused 1 [orders] 0 by []: 0 "
                                 "[gone]");
-    expect_row(&entries[5].row, "publisher created 2 [bills] 0 by [maria]: 0 [http://b/]");
+    /* That publisher is gone, so its URL may have been secret in the end. */
+    expect_row(&entries[5].row,
+               "publisher created 2 [bills] 0 by [maria]: 0 [http://b/***-9e0e9ee2c58c]");
     expect_row(&entries[8].row, "topic created 0 [orders] 0 by [maria]: 0 []");
     for (uint32_t i = 1; i < scene.page.count; i++)
         assert_true(entries[i].id < entries[i - 1].id);

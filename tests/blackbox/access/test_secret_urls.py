@@ -1,0 +1,103 @@
+"""URLs that are credentials: which are secret by default, and what old entries show of one."""
+
+import json
+
+import pytest
+
+from node import run_program
+from steps.access import patch
+
+WEBHOOKS = (
+    "https://hooks.slack.com/services/T0/B0/hush",
+    "https://HOOKS.slack.com.:443/triggers/hush",
+    "https://discord.com/api/webhooks/1/hush",
+    "https://discord.com/api/v10/webhooks/1/hush?wait=true",
+    "https://canary.discordapp.com/api/webhooks/1/hush",
+    "https://shop.webhook.office.com/webhookb2/hush",
+    "https://prod-1.westus.logic.azure.com:443/workflows/1?sig=hush",
+    "https://a.b.environment.api.powerplatform.com/powerautomate/automations/1?sig=hush",
+)
+OTHERS = (
+    "https://slack.com/api/chat.postMessage",
+    "https://hooks.slack.com.example/a",
+    "https://nodiscord.com/api/webhooks/1",
+    "https://example.com/hooks.slack.com/a",
+)
+PLAIN = "https://example.com/hook?key=hush"
+
+
+def routes_that_tell(node):
+    """Reads the audit log in small pages too, because later pages lack the newest entries."""
+    paths = ["publishers", "history", "audit", "topics/orders/former-publishers"]
+    cursor = ""
+    while cursor is not None:
+        paths.append(f"audit?limit=1{cursor and '&cursor='}{cursor}")
+        cursor = node.get(f"/api/{paths[-1]}").json()["next_cursor"]
+    return [each for each in paths if b"hush" in node.get(f"/api/{each}").body]
+
+
+def create(node, target, **options):
+    return node.publisher(target, active=False, **options)
+
+
+def test_webhooks_of_chats_are_secret_unless_the_request_says_otherwise(node):
+    node.topic()
+    for url in WEBHOOKS + OTHERS:
+        made, moved = create(node, url), create(node, "https://example.com/")
+        assert node.delete(f"/api/publishers/{made['id']}").status == 204
+        changed = patch(node, moved["id"], target=url).json()["data"]
+        assert made["target_is_secret"] == changed["target_is_secret"] == (url in WEBHOOKS), url
+        assert node.delete(f"/api/publishers/{moved['id']}").status == 204
+    assert routes_that_tell(node) == []
+    shown = create(node, WEBHOOKS[0], target_is_secret=False)
+    assert patch(node, shown["id"], description="a").json()["data"]["target"] == WEBHOOKS[0]
+
+
+@pytest.mark.parametrize("exists", [False, True])
+@pytest.mark.parametrize("url", [WEBHOOKS[0], WEBHOOKS[3]])
+def test_a_file_makes_a_webhook_secret_and_then_rests(node, tmp_path, url, exists):
+    def run(*arguments):
+        done = run_program(*arguments, f"--url={node.url}")
+        assert done.returncode == 0 and (exists or "hush" not in done.stdout + done.stderr), done
+        return done.stdout
+
+    node.topic()
+    file = tmp_path / "definitions.json"
+    if exists:
+        create(node, url, target_is_secret=False)
+        file.write_text(run("export"))
+        run("apply", file)
+        assert node.publisher_state(1)["target"] == url
+    publisher = {"topic": "orders", "target": url, "active": False}
+    file.write_text(json.dumps({"topics": [{"name": "orders"}], "publishers": [publisher]}))
+    run("apply", file)
+    assert routes_that_tell(node) == []
+    entries = node.get("/api/audit").json()["data"]
+    run("apply", file)
+    assert node.get("/api/audit").json()["data"] == entries
+    assert json.loads(run("export"))["publishers"][0]["target_is_secret"]
+
+
+@pytest.mark.parametrize("then", ["nothing", "delete", "move"])
+def test_old_entries_mask_a_url_that_was_marked_secret(node, then):
+    node.topic()
+    create(node, PLAIN)
+    create(node, "https://example.com/open")
+    assert patch(node, 1, description="a").status == 200
+    assert {"history", "audit"} < set(routes_that_tell(node))
+    assert patch(node, 1, target_is_secret=True).status == 200
+    if then == "move":
+        assert patch(node, 1, target="https://example.com/new", target_is_secret=False).status == 200
+    if then == "delete":
+        assert node.delete("/api/publishers/1").status == 204
+    assert routes_that_tell(node) == []
+    assert all(b"/open" in node.get(f"/api/{each}").body for each in ("history", "audit"))
+
+
+def test_the_audit_log_keeps_a_deleted_publishers_url_until_another_marks_it_secret(node):
+    node.topic()
+    create(node, PLAIN)
+    assert node.delete("/api/publishers/1").status == 204
+    assert "audit" in routes_that_tell(node)
+    create(node, PLAIN, target_is_secret=True)
+    assert routes_that_tell(node) == []
