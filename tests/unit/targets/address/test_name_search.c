@@ -131,7 +131,8 @@ static void test_a_short_host_is_asked_for_in_full_and_never_alone(void **state)
                 assert_string_not_equal(search.name, "crm.");
                 assert_true(file != 0 || !has_asked);
                 has_asked |= strcmp(search.name, "crm.b.") == 0;
-            } while (name_search_next(&search, answer_of(world, search.position) % FOUND));
+            } while (name_search_next(&search,
+                                      (enum name_miss)(answer_of(world, search.position) % FOUND)));
             assert_true(has_asked);
         }
     }
