@@ -68,6 +68,7 @@ void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
     trouble->has_own = view->publisher.options.of_customer != CUSTOMER_YES;
     trouble->first_rank = rank;
     trouble->diagnosis = cause_text(diagnosis->cause);
+    trouble->needs_operator = diagnosis->needs_operator;
     const char *title = trouble->first.title != NULL
                             ? trouble->first.title
                             : publisher_trouble_title(list, view, diagnosis->cause);

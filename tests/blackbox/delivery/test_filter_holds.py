@@ -73,7 +73,7 @@ def test_a_replay_sends_a_discarded_message_only_by_that_state(node, receiver):
 def test_only_the_state_filtered_passes_it(node, receiver, publisher):
     change(node, publisher, filter=tenants("a", "b"))
     start = ("replay", "start", str(publisher), f"--url={node.url}", "-s", "filtered", "--dry-run")
-    said = run_program(*start, "--a", "send")  # It has always stood for --action.
+    said = run_program(*start, "--action", "send")
     assert said.stdout.startswith("2 messages") and "excludes 1 of" in said.stderr
     said = run_program(*start, "--apply-filter")
     assert said.stdout.startswith("1 messages") and said.stderr == ""

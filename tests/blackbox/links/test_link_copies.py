@@ -221,7 +221,7 @@ def test_both_sides_tell_of_a_loss_that_cannot_be_replayed(shop, centre, line, r
     wait_until(lambda: not listed(shop, SALES), "the shop has removed them")
     restored = put_backup()
     wait_until(lambda: links(restored, SALES)[0]["loss_at"], "the centre knows of the loss")
-    assert "could not replay" in run_program("status", f"--url={restored.url}").stdout
+    assert "could not resend" in run_program("status", f"--url={restored.url}").stdout
     assert wait_headline(restored, "site_loss") == (
         "Site anonymous could not resend all that this centre has lost",
         "Look for those messages in the site's backups.",

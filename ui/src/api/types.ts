@@ -2731,6 +2731,8 @@ export interface components {
             since: string | null;
             /** @description One line that says what is wrong, and with what. */
             title: string;
+            /** @description Only if true: the advice is about the node, so a customer cannot follow it. */
+            needs_operator?: boolean;
             /** @description The step that ends the problem soonest. `advice` has all steps. */
             remedy: string;
             /** @description The `cause` in the diagnosis of that publisher. */
@@ -2798,6 +2800,8 @@ export interface components {
             cause: "paused" | "absent" | "circuit_open" | "retry_after" | "throttled" | "rate_limit" | "blocked" | "undecided" | "failing" | "rejected" | "retrying" | "slow" | "ordered" | "unanswered" | "queued" | "ambiguous" | "dead";
             /** @description The same as a sentence. */
             text: string;
+            /** @description Only if true: the advice is about the node, so a customer cannot follow it. */
+            needs_operator?: boolean;
             /** @description The reason of a pause, or the text of the last failure. */
             detail: string | null;
             /** @description The next step. */
@@ -6965,6 +6969,8 @@ export interface operations {
                 "webhook-signature"?: string;
                 /** @description The messages' topic. */
                 "postoffice-topic": components["schemas"]["TopicName"];
+                /** @description Above 1 only for a message that has failed alone, and is now sent alone. */
+                "postoffice-attempt": number;
                 /** @description Any of the items may have arrived before. */
                 "postoffice-maybe-duplicate"?: "true";
                 /** @description The id of the replay that sends all these messages. */

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { asProblem, type Problem } from '../api/problem.ts'
 import { leaderless } from '../state/connection.ts'
-import { forReader } from '../state/session.ts'
+import { problemText } from '../state/session.ts'
 
 /** Runs an action for a component: whether it runs, what went wrong. */
 export function useAction(): {
@@ -44,9 +44,7 @@ export function Trouble(props: { problem: Problem | undefined }) {
         <p class="trouble" role="alert">
             {problem.unknownOutcome
                 ? 'It is not known whether this was done: there was no response. Check before you try again.'
-                : problem.lasts
-                  ? problem.message
-                  : forReader(problem.message)}
+                : problemText(problem)}
             {problem.faults
                 .filter((fault) => fault.pointer === null && fault.detail !== problem.message)
                 .map((fault) => ` ${fault.detail}`)}

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Problem } from '../api/problem.ts'
 import type { Resource } from '../state/resource.ts'
-import { forReader, session } from '../state/session.ts'
+import { problemText, session } from '../state/session.ts'
 
 const quietMs = 200
 
@@ -33,7 +33,7 @@ export function Refused(props: { problem: Problem }) {
     }
     return (
         <p class="empty" role="alert">
-            {problem.lasts ? problem.message : forReader(problem.message)}
+            {problemText(problem)}
             {problem.status === 0 || problem.status >= 500 ? ' Trying again.' : ''}
         </p>
     )
