@@ -1,5 +1,6 @@
 /* member_pass.h - a token with which a joining node calls a member's API. It proves that the node
- * knows the cluster secret, is valid for some minutes, and may only read.
+ * knows the cluster secret, and is valid for some minutes. It may travel in plain text, so it opens
+ * only the list of members.
  * Thread: any. */
 #ifndef POSTOFFICE_ACCESS_MEMBER_PASS_H
 #define POSTOFFICE_ACCESS_MEMBER_PASS_H

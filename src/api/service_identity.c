@@ -63,6 +63,7 @@ bool service_authenticate(void *context, struct slice text, struct backend_calle
             .kind = CALLER_OF_FILE,
             .role = ROLE_READ,
             .name = slice_text("a node that joins"),
+            .is_joining = true,
         };
         return true;
     }
