@@ -80,7 +80,7 @@ def test_paused(node, receiver):
     told = wait_reason(node, node.publish(1)["id"], publisher, "paused")
     assert told["reason"] == "paused" and told["state"] == "pending"
     assert "holiday" in told["text"] and told["details"]["pause_reason"] == "holiday"
-    assert told["details"]["paused_by"] == "anonymous" and "by anonymous" in told["text"]
+    assert told["details"]["paused_by"] == "anonymous" and 'user "anonymous"' in told["text"]
     state = node.publisher_state(publisher)
     assert (told["since"], "anonymous") == (state["state_since"], state["paused_by"])
     assert told["diagnosis"] == state["diagnosis"] and told["diagnosis"]["detail"] == "holiday"
