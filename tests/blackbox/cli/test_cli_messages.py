@@ -163,6 +163,7 @@ def test_explain(dead):
     told = good(run("explain", 1, "--publisher", publisher))
     answer = json.loads(good(run("explain", 1, "-p", publisher, "--json")))["data"]
     assert told.splitlines()[0] == answer["text"]
+    assert f" at {answer['since'][:19].replace('T', ' ')} UTC." in answer["text"]
     assert run("explain", 1, "-p", 99).returncode == 1
     assert good(run("explain", 1)) == f"publisher {publisher}: {answer['text']}\n"
     node.topic("lonely")
