@@ -126,7 +126,7 @@ def test_a_change_has_one_line_on_the_node_that_was_asked(new_cluster, receiver)
         node.post("/api/topics/orders/cancel", key),
         node.post("/api/topics/orders/erase", key),
         node.delete("/api/messages/1?dry_run=false"),
-        node.post("/api/topics", {"name": "other", "dry_run": True}),  # It is ignored here.
+        node.post("/api/topics", {"name": "other"}),
     ]
     wanted = [(answer.headers["x-request-id"], "boss") for answer in changes]
     assert told(lines(node, "change")[before:], "request_id", "who") == wanted
