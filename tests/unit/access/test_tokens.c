@@ -386,6 +386,42 @@ static void test_a_name_finds_its_token_and_no_other(void **state)
     token_book_free(book);
 }
 
+/* The book is full, so many tokens compete for a place. Each odd one has an old secret too. */
+static void test_a_revocation_hides_its_token_and_no_other(void **state)
+{
+    enum { STRIDE = 2731, CHECK_EVERY = 512 }; /* An odd stride visits every token once. */
+    static char names[BOUND_TOKENS][16], secrets[BOUND_TOKENS][16];
+    static bool is_revoked[BOUND_TOKENS];
+    (void)state;
+    struct token_book *book = token_book_new(false);
+    for (uint32_t i = 0; i < BOUND_TOKENS; i++) {
+        snprintf(names[i], sizeof names[i], "name-%u", i);
+        snprintf(secrets[i], sizeof secrets[i], "old-%u", i);
+        struct applied creation = {.type = COMMAND_TOKEN_CREATE,
+                                   .result = &(struct command_result){0},
+                                   .token_create = {.id = i + 1, .name = slice_text(names[i])}};
+        token_text_digest(slice_text(names[i]), creation.token_create.digest);
+        token_text_digest(slice_text(secrets[i]), creation.token_create.old[0].digest);
+        creation.token_create.old[0].until_ms = i % 2;
+        token_book_apply(book, &creation);
+    }
+    for (uint32_t step = 1; step <= BOUND_TOKENS; step++) {
+        uint32_t revoked = step * STRIDE % BOUND_TOKENS;
+        is_revoked[revoked] = true;
+        token_book_apply(book,
+                         &(struct applied){.type = COMMAND_TOKEN_REVOKE,
+                                           .result = &(struct command_result){.id = revoked + 1}});
+        for (uint32_t i = 0; step % CHECK_EVERY == 0 && i < BOUND_TOKENS; i++) {
+            const struct token *named = token_book_named(book, slice_text(names[i]));
+            assert_int_equal(named == NULL ? 0 : named->id, is_revoked[i] ? 0 : i + 1);
+            assert_ptr_equal(token_book_find(book, slice_text(names[i])), named);
+            assert_int_equal(token_book_find(book, slice_text(secrets[i])) != NULL,
+                             !is_revoked[i] && i % 2 == 1);
+        }
+    }
+    token_book_free(book);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -404,6 +440,7 @@ int main(void)
         cmocka_unit_test(test_a_line_may_have_an_expiry),
         cmocka_unit_test(test_expiry_never_opens_the_book),
         cmocka_unit_test(test_a_name_finds_its_token_and_no_other),
+        cmocka_unit_test(test_a_revocation_hides_its_token_and_no_other),
     };
     assert(mkdtemp(folder) != NULL);
     snprintf(path, sizeof path, "%s/tokens", folder);
