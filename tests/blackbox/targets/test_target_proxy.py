@@ -240,6 +240,31 @@ def test_names(server, proxy, new_receiver, request):
     assert reached == {"outside.test", "hang.test"}
 
 
+@pytest.mark.parametrize("is_allowed", [False, True])
+def test_a_customers_name_reaches_the_proxy_only_after_a_check(
+    server, proxy, new_receiver, request, is_allowed
+):
+    server.addresses = {"known.test": ["127.0.0.1"]}
+    allowed = "127.0.0.1,255.255.255.255" if is_allowed else "127.0.0.1"
+    node = server.make(f"--target-proxy={proxy.url}", f"--customer-allow={allowed}")
+    request.addfinalizer(node.remove)
+    request.addfinalizer(node.close)
+    node.start()
+    receiver = new_receiver(ok)
+    node.topic()
+    hosts = ["known.test", "outside.test", "hang.test"]
+    for host in hosts:
+        url = f"http://{host}:{receiver.port}/"
+        publisher = node.publisher(url, of_customer="yes", seconds_timeout=5)["id"]
+        for _ in range(2):  # The second one finds the failure in the cache.
+            test = node.post(f"/api/publishers/{publisher}/test", {}).body
+            assert (b"--customer-allow 255.255.255.255" in test) == (
+                host != "known.test" and not is_allowed
+            ), test
+    reached = {each[1].split("/")[2].split(":")[0] for each in proxy.seen}
+    assert reached == set(hosts if is_allowed else hosts[:1])
+
+
 def test_file_is_read_when_it_changes(new_node, proxy, receiver, tmp_path):
     file = tmp_path / "proxy"
     file.write_text("http://me:s3cret@127.0.0.1:1\n")
