@@ -56,20 +56,21 @@ def test_webhooks_of_chats_are_secret_unless_the_request_says_otherwise(node):
 @pytest.mark.parametrize("exists", [False, True])
 @pytest.mark.parametrize("url", [WEBHOOKS[0], WEBHOOKS[3]])
 def test_a_file_makes_a_webhook_secret_and_then_rests(node, tmp_path, url, exists):
-    def run(*arguments):
+    def run(*arguments, is_open=False):
         done = run_program(*arguments, f"--url={node.url}")
-        assert done.returncode == 0 and (exists or "hush" not in done.stdout + done.stderr), done
+        assert done.returncode == 0 and (is_open or "hush" not in done.stdout + done.stderr), done
         return done.stdout
 
     node.topic()
     file = tmp_path / "definitions.json"
     if exists:
         create(node, url, target_is_secret=False)
-        file.write_text(run("export"))
-        run("apply", file)
+        file.write_text(run("export", is_open=True))
+        run("apply", file, is_open=True)
         assert node.publisher_state(1)["target"] == url
     publisher = {"topic": "orders", "target": url, "active": False}
     file.write_text(json.dumps({"topics": [{"name": "orders"}], "publishers": [publisher]}))
+    run("apply", file, "--dry-run", "--json")
     run("apply", file)
     assert routes_that_tell(node) == []
     entries = node.get("/api/audit").json()["data"]
