@@ -88,7 +88,8 @@ def test_old_entries_mask_a_url_that_was_marked_secret(node, then):
     assert {"history", "audit"} < set(routes_that_tell(node))
     assert patch(node, 1, target_is_secret=True).status == 200
     if then == "move":
-        assert patch(node, 1, target="https://example.com/new", target_is_secret=False).status == 200
+        moved = patch(node, 1, target="https://example.com/new", target_is_secret=False)
+        assert moved.status == 200
     if then == "delete":
         assert node.delete("/api/publishers/1").status == 204
     assert routes_that_tell(node) == []

@@ -40,7 +40,8 @@ def test_a_customers_url_leads_to_no_private_address(new_node, receiver, flags):
     customer = limited(node, "orders")
     own = customer.publisher("https://hooks.example/", active=False)["id"]
     oauth = {"oauth_client_id": "a", "oauth_client_secret": "b"}
-    for host in ("127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[::ffff:192.168.0.1]", "[fd00::1]"):
+    hosts = ("127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[::ffff:192.168.0.1]", "[fd00::1]")
+    for host in hosts:
         url = f"http://{host}:9/"
         for answer in (
             create(customer, "orders", target=url, active=False),
