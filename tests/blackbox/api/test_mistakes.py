@@ -52,7 +52,8 @@ def test_a_misspelt_field_is_refused_with_its_likely_name(shared, name, route):
 def test_a_message_with_a_field_of_its_producer_is_stored(shared, name, route):
     shared.topic(name)
     extra = {"id": 1, "type": "a", "source": "b", "timestamp": 2, "metadata": {}}
-    answer = shared.post(f"/api/{route}", {"topic": name, **MESSAGE, **extra})
+    extra |= {"topic_id": 3, "payload_id": 4}  # These are no misspellings beside the right names.
+    answer = shared.post(f"/api/{route}", {**extra, "topic": name, **MESSAGE})
     assert answer.status == 201
     assert [each["pointer"][1:] for each in answer.json()["warnings"]] == [*extra]
 

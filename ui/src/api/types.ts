@@ -2588,7 +2588,7 @@ export interface components {
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
-        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
         MessagePublish: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2603,7 +2603,7 @@ export interface components {
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
         MessagePublishBulk: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2618,7 +2618,7 @@ export interface components {
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description An unknown field returns 400 if it resembles one of these. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
         MessageSchedule: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
