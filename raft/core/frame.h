@@ -21,8 +21,7 @@
  *
  * The stamp carries the lease. A request has the sender's time, and its result returns that time,
  * so a leader knows since when a majority follows it. A result also says for how long the follower
- * votes for nobody else. Older versions return the whole stamp unchanged, so a request carries the
- * leader's own promise.
+ * votes for nobody else.
  *
  * Each type belongs to one of three channels, which are separate connections: entries delay no
  * heartbeat, and neither delays a forwarded API request. Frames of one channel keep their order. A

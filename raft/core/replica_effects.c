@@ -165,10 +165,7 @@ static void take_message(struct replica *replica, const struct raft_message *mes
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
         copy->append_entries.entries = NULL;
-        effect->send.stamp = (struct frame_stamp){
-            .promise_ms = replica->options.election_timeout_ms,
-            .time_ms = replica->now_ms,
-        };
+        effect->send.stamp = (struct frame_stamp){.time_ms = replica->now_ms};
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
         stamp_result(replica, effect);

@@ -232,25 +232,6 @@ static void test_the_lease_is_no_longer_than_what_was_promised(void **state)
     replica_free(leader);
 }
 
-/* While members are brought to this program one after the other, those that still run the one
- * before send a request's stamp back as it came. */
-static void test_members_of_before_are_followed_too(void **state)
-{
-    (void)state;
-    struct replica *replica = start(7);
-    uint64_t now = lead(replica) + 100;
-    replica_tick(replica, now);
-    settle(replica, now);
-    const struct frame_stamp stamp = sent[RAFT_APPEND_ENTRIES].stamp;
-    assert_int_equal(stamp.time_ms, now);
-    promise_ms = stamp.promise_ms;
-    follow(replica, now + 5, 2, stamp.time_ms);
-    promise_ms = ELECTION_MS;
-    assert_int_equal(replica_lease_until_ms(replica, now + 5),
-                     now + ELECTION_MS - ELECTION_MS / 10);
-    replica_free(replica);
-}
-
 /* The other one may be elected with the log as it was, until more than that is committed: no lease
  * before, whoever answers. */
 static void test_no_lease_after_a_transfer_until_a_commit(void **state)
@@ -380,7 +361,6 @@ int main(void)
         cmocka_unit_test(test_a_longer_promise_outlives_a_restart),
         cmocka_unit_test(test_the_lease_counts_from_the_request),
         cmocka_unit_test(test_the_lease_is_no_longer_than_what_was_promised),
-        cmocka_unit_test(test_members_of_before_are_followed_too),
         cmocka_unit_test(test_no_lease_after_a_transfer_until_a_commit),
         cmocka_unit_test(test_the_log_is_kept_for_the_slowest_disk),
         cmocka_unit_test(test_a_leave_to_disturb_is_for_one_term),
