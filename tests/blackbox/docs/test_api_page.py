@@ -106,7 +106,7 @@ def run_example(node, example, link_body):
     return wait_until(send, f"{name} returns what is shown")
 
 
-def test_the_examples_are_what_a_node_returns(new_node, new_receiver):
+def test_the_examples_are_what_a_node_returns(new_node, new_receiver, tmp_path):
     def reject_messages(request):
         return Reply() if request.headers["postoffice-test"] else Reply(422, body=b"unknown order")
 
@@ -115,8 +115,10 @@ def test_the_examples_are_what_a_node_returns(new_node, new_receiver):
     link(site, centre.url.removesuffix("/hook"), "orders")
     link_body = centre.wait_requests(1)[0].body
     nobody = f"--initial-cluster=1=127.0.0.1:{free_port()}"  # So it waits to be added.
-    second = new_node("--node-id=2", nobody, *PATIENT, start=False).start(wait=False)
-    node = new_node(*PATIENT)
+    (tmp_path / "secret").write_text("s" * 32)
+    flags = (*PATIENT, f"--cluster-secret-file={tmp_path / 'secret'}")
+    second = new_node("--node-id=2", nobody, *flags, start=False).start(wait=False)
+    node = new_node(*flags)
     second.wait_log("node: started")
     wait_level(node)
     local = {

@@ -94,7 +94,7 @@ def sale_at_a_centre(new_node, target, topics):
         centre.topic(topic)
         publisher = centre.publisher(target, topic, max_attempts=1, dead_statuses=[400])["id"]
         url = f"{centre.url}/api/topics/{topic}"
-        shop.publisher(url, "sales", type="postoffice", bearer_token=secret, start="earliest")
+        shop.publisher(url, "sales", type="postoffice", bearer_token=secret)
         wait_until(lambda p=publisher: centre.publisher_state(p)["dead"] == 1, "the sale is dead")
     return centre, identity
 

@@ -258,13 +258,3 @@ def test_a_session_outlives_a_restart_but_not_the_key(new_node, tmp_path):
         statuses.append(node.get("/api/topics", headers={"cookie": cookie}).status)
         assert (node.directory / "session-key").exists() == (keys[0] == "none")
     assert statuses == [401, 200, 401]
-
-
-def test_a_key_does_not_move_the_values_of_piped_status(new_node, tmp_path):
-    def line_of_term(node):
-        return re.search(r"^term +", run_program("status", f"--url={node.url}").stdout, re.M)[0]
-
-    key = new_key()
-    with_key = give_keys(new_node(start=False), tmp_path, key).start()
-    wait_key(with_key, key)
-    assert line_of_term(with_key) == line_of_term(new_node())

@@ -34,7 +34,7 @@ def test_batches_drain_a_full_disk_past_a_bad_message(small_disk, new_node, new_
 
 
 @pytest.mark.parametrize("on_poison", ["dead_letter", "block"])
-@pytest.mark.parametrize("failure", [hang, fail(429, headers={"retry-after": "600"})])
+@pytest.mark.parametrize("failure", [hang, fail(503, headers={"retry-after": "600"})])
 def test_a_repair_flags_the_whole_batch_and_keeps_its_order(node, new_receiver, on_poison, failure):
     """The publisher's progress is lost while a batch is in flight, or waits for its retry."""
     receiver = new_receiver(lambda request: ok(request) if 0 in items_of(request) else failure(0))
