@@ -94,6 +94,7 @@ test('access', async (t) => {
 test('access to the portal, with an open card and the result of a test', async (t) => {
     const { cluster } = await world()
     const { token } = await cluster.api('POST', '/api/tokens', { name: 'payer', role: 'subscribe', topics: ['payments'] })
+    await cluster.api('PATCH', '/api/publishers/1', { of_customer: 'yes' })
     const page = await open(t, cluster.nodes[0].url, '', { ...options, token })
     await page.getByRole('button', { name: 'Details' }).first().click()
     assert.deepEqual(await faultsOf(page), [])
