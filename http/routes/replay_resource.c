@@ -106,6 +106,14 @@ static void write_publisher_state(struct json_writer *json, const struct backend
     json_write_end(json, '}');
 }
 
+static const char *order_text(enum replay_order order)
+{
+    switch (order) {
+        REPLAY_ORDERS(ENUM_TEXT)
+    }
+    return "unknown";
+}
+
 static void write_view(struct request *request, struct json_writer *json,
                        const struct backend_result *result, uint32_t index, bool is_new,
                        uint32_t *running)
@@ -120,8 +128,10 @@ static void write_view(struct request *request, struct json_writer *json,
         backend->publisher_target(backend->context, view->replay.publisher_id, &request->arena));
     write_publisher_state(json, result, &view->replay, running);
     json_member_boolean(json, "waits_for_space", view->waits_for_space);
-    if (is_new)
+    if (is_new) {
         json_member_u64(json, "outside_filter", result->outside_filter);
+        json_member_string(json, "order", order_text(result->outlook.order));
+    }
     json_write_end(json, '}');
 }
 
@@ -151,6 +161,8 @@ static void on_tried(struct request *request, const struct backend_result *resul
     json_write_begin(&json, '{');
     json_member_u64(&json, "matched", result->messages.matched);
     json_member_u64(&json, "outside_filter", result->outside_filter);
+    json_member_string(&json, "order", order_text(result->outlook.order));
+    json_member_boolean(&json, "may_put_back", result->outlook.may_put_back);
     json_member_boolean(&json, "complete", !result->messages.incomplete);
     json_member_u64_or_null(&json, "last_id", result->messages.last_id);
     json_write_name(&json, "sample");

@@ -108,6 +108,9 @@ class Node:
         body = json.dumps(body) if isinstance(body, dict) else body
         return json.loads(self._request("POST", path, body))
 
+    def patch(self, path: str, body: dict[str, str]) -> None:
+        self._request("PATCH", path, json.dumps(body))
+
     def post_lines(self, path: str, lines: str) -> None:
         answer = self._request("POST", path, lines, "application/x-ndjson")
         if b'"error"' in answer:

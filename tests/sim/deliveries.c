@@ -14,6 +14,7 @@
 #include "storage/model/filter.h"
 #include "storage/tables/expiry.h"
 #include "storage/tables/progress.h"
+#include "storage/tables/sequence.h"
 
 enum { WRONG_MS = 5000, OUTCOMES_AT_ONCE = 512 };
 
@@ -230,6 +231,18 @@ void __wrap_replay_row_encode(struct encoder *out, const struct replay *row)
     if (mutant_now == MUTANT_CANCEL_IGNORED && row->state == REPLAY_CANCELLED)
         wrong.state = REPLAY_RUNNING;
     __real_replay_row_encode(out, &wrong);
+}
+
+int __real_sequence_find(struct sequence *sequence, uint64_t position, uint64_t key,
+                         struct error *error);
+int __wrap_sequence_find(struct sequence *sequence, uint64_t position, uint64_t key,
+                         struct error *error);
+int __wrap_sequence_find(struct sequence *sequence, uint64_t position, uint64_t key,
+                         struct error *error)
+{
+    int rc = __real_sequence_find(sequence, position, key, error);
+    sequence->may_go |= mutant_now == MUTANT_REPLAY_UNORDERED;
+    return rc;
 }
 
 /* ---- Expiry and deletion ---- */

@@ -76,8 +76,10 @@ bool oracle_is_settled(struct world *world, char *text, size_t size)
         snprintf(text, size, "message %lu is kept for too long", (unsigned long)expired);
     else if (!ledger_is_purged(ledger))
         snprintf(text, size, "something is left of what was deleted");
-    else
-        return all_settled(world, text, size) && secrets_are_settled(world, text, size);
+    else if (all_settled(world, text, size) && secrets_are_settled(world, text, size)) {
+        ledger_check_latest(world);
+        return true;
+    }
     return false;
 }
 

@@ -83,6 +83,7 @@ static uint64_t rows_allowed(const struct command *command, const struct command
         return at_most(result->count, RELEASE_ALL_MAX) * 4;
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
+    case COMMAND_REPLAY_STEP:
         return at_most(result->count, DECISION_ROWS_MAX) * DELIVERY_ROWS;
     case COMMAND_TAKEOVER:
         return (uint64_t)result->count * DELIVERY_ROWS;

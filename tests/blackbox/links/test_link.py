@@ -385,8 +385,9 @@ def test_a_centre_restored_from_a_backup_without_messages_gets_all_again(
         change = {"target": f"{second.url}/api/topics/{topic}"}
         assert site.request("PATCH", f"/api/publishers/{publisher}", change).status == 200
     site.publish("new", topic)
-    wait_until(lambda: len(stored(second, topic)) == 2, "the site has replayed it")
-    assert sorted(stored(second, topic), key=str) == [["lost"], "new"]
+    # If the new message has come first, it follows the lost one once more.
+    in_order = ([["lost"], "new"], ["new", ["lost"], ["new"]])
+    wait_until(lambda: stored(second, topic) in in_order, "the site has replayed it")
     assert second.stop() == 0
     assert run_program("check", f"--data-dir={second.directory}").returncode == 0
     assert site.delete(f"/api/publishers/{publisher}").status == 204
@@ -495,7 +496,7 @@ def test_links_are_forgotten_by_hand_and_with_their_topic(site, centre, topic, l
     assert links(centre, topic) == []
     assert centre.get("/api/audit?action=topic.forget-link").json()["data"][0]["who"] == "root"
     site.wait_state(site.publish(2, topic)["id"], "delivered")
-    wait_until(lambda: stored(centre, topic) == [1, 2, [1]], "a flagged replay of the first")
+    wait_until(lambda: stored(centre, topic) == [1, 2, [1], [2]], "a flagged replay of both")
     assert len(links(centre, topic)) == 1
     assert centre.delete(f"/api/topics/{topic}").status == 204
     centre.topic(topic)

@@ -90,6 +90,26 @@ def test_a_cancel_takes_nothing_from_a_retry_or_the_next_replay(node, receiver):
     assert sorted(replayed(receiver)) == sorted([1, *discarded])
 
 
+@pytest.mark.parametrize("ordering", ["none", "key", "strict"])
+def test_a_cancel_stops_the_replay_of_a_discarded_backlog(new_node, receiver, ordering):
+    node = new_node(ROOMY)
+    wait_level(node)
+    node.topic()
+    node.publisher(receiver.url, active=False, ordering=ordering)
+    for number in range(20):
+        node.publish_keyed(number, f"k{number % 3}")
+    replay(node, action="discard")
+    asked = on_terminal(node, "replay", "start", "1", "--state=discarded", answer="n")
+    assert "discarded earlier" in asked and "cancel" not in asked
+    assert replay(node, state="discarded")["matched"] == 20
+    assert "warning" not in on_terminal(node, "replay", "cancel", "2")
+    node.post("/api/publishers/1/resume")
+    node.publish_keyed(20, "k0")
+    node.wait_backlog(1)
+    assert [request.body for request in receiver.arrived()] == [b"20"]
+    assert node.publisher_state(1)["discarded"] == 20
+
+
 @pytest.mark.parametrize("queued", [0, 5])
 def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued):
     node = new_node(ROOMY)
@@ -99,11 +119,14 @@ def test_a_cancel_says_which_messages_it_cannot_stop(new_node, receiver, queued)
         node.publish(number)
     node.wait_backlog(1)
     node.post("/api/publishers/1/pause")
-    node.publish_many(range(30))
-    replay(node, action="discard")
+    node.publish_many(["pending", *["unwanted"] * 30])
+    replay(node, action="discard", q="unwanted")
+    assert "even after you cancel" in on_terminal(
+        node, "replay", "start", "1", "--state=discarded", answer="n"
+    )
     replay(node, **ALL)
     said = on_terminal(node, "replay", "cancel", "2")
-    node.wait_backlog(1, 30)
+    node.wait_backlog(1, 31)
     assert ("had already sent 0 of" if queued else "done: 0 delivered") in said
     assert ("remaining 5 will not be sent again. Cancelling" in said) == bool(queued)
     warning = "30 discarded messages went back into the backlog"

@@ -147,11 +147,25 @@ static uint64_t earlier(uint64_t least, uint64_t position)
     return least == 0 || position < least ? position : least;
 }
 
+/* What a replay has queued under a strict order keeps that order. */
+static bool is_strict(const struct naive *naive, uint32_t id, uint64_t key)
+{
+    const struct naive_publisher *publisher = &naive->publishers[id];
+    for (uint64_t p = 1; publisher->ordering == ORDERING_KEY && key != 0 && p <= naive->sequence;
+         p++) {
+        const struct naive_cell *cell = &publisher->cells[p];
+        if (naive_wants(naive, id, p) && cell->status == NAIVE_WAITING && cell->ordered &&
+            cell->key == 0 && cell->replay_id != 0)
+            return true;
+    }
+    return publisher->ordering == ORDERING_STRICT;
+}
+
 /* The first one below `position` that holds it up; 0: none. */
 static uint64_t blocker(const struct naive *naive, uint32_t id, uint64_t position, uint64_t key)
 {
     const struct naive_publisher *publisher = &naive->publishers[id];
-    bool strict = publisher->ordering == ORDERING_STRICT;
+    bool strict = is_strict(naive, id, key);
     bool block = publisher->on_poison == POISON_BLOCK;
     uint64_t least = 0;
     if (publisher->ordering == ORDERING_NONE || (!strict && key == 0))
@@ -188,8 +202,10 @@ static enum explain_reason waiting_reason(const struct naive *naive, uint32_t id
     if (cell->status != NAIVE_WAITING || cell->ordered)
         *ret_blocker = blocker(naive, id, position, key);
     if (*ret_blocker != 0)
-        return publisher->ordering == ORDERING_STRICT ? REASON_WAITING_FOR_ORDER
-                                                      : REASON_WAITING_FOR_KEY;
+        return is_strict(naive, id, key) ? REASON_WAITING_FOR_ORDER : REASON_WAITING_FOR_KEY;
+    if (publisher->held_from != 0 &&
+        (cell->status != NAIVE_WAITING || (cell->ordered && position >= publisher->held_from)))
+        return REASON_WAITING_FOR_ORDER;
     return cell->status == NAIVE_WAITING && cell->due_ms > now_ms ? REASON_BACKING_OFF
                                                                   : REASON_QUEUED;
 }

@@ -9,7 +9,7 @@ import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
 import { count, counted } from '../words/number.ts'
 import { isAbandoned } from '../words/verdict.ts'
-import { OrderWarning } from './order-warning.tsx'
+import { ReplayOrderNotes, type ReplayOrder } from './order-warning.tsx'
 
 export type HostAction = 'pause' | 'resume' | 'replay'
 
@@ -19,6 +19,7 @@ interface Step {
     /** The dead letters of a replay. */
     matched: number
     complete: boolean
+    order?: ReplayOrder | undefined
     body: Record<string, unknown>
 }
 
@@ -32,11 +33,11 @@ const explanations: Record<HostAction, string> = {
 
 async function countDead(publisher: Publisher): Promise<Step> {
     const path = `api/publishers/${publisher.id}/replay`
-    const { matched, complete, last_id: to } = await ask<{ matched: number; complete: boolean; last_id: number | null }>(path, {
+    const { matched, complete, order, last_id: to } = await ask<{ matched: number; complete: boolean; order?: ReplayOrder; last_id: number | null }>(path, {
         method: 'POST',
         body: { state: 'dead', dry_run: true },
     })
-    return { publisher, remark: count(matched), matched, complete, body: { state: 'dead', to } }
+    return { publisher, remark: count(matched), matched, complete, order, body: { state: 'dead', to } }
 }
 
 async function plan(host: string, action: HostAction): Promise<Step[]> {
@@ -124,7 +125,7 @@ export function HostDialog(props: { host: string; action: HostAction; pausedLike
             action={carryOut}
         >
             {action === 'resume' ? <Reasons of={steps ?? []} chosen={chosen} onChange={setTicked} /> : null}
-            {action === 'replay' ? <OrderWarning of={all.map((step) => step.publisher)} /> : null}
+            {action === 'replay' ? <ReplayOrderNotes of={all} /> : null}
             <p>{steps === undefined ? 'Counting…' : steps.length === 0 ? 'No publishers match.' : explanations[action]}</p>
             <Trouble problem={planning.problem} />
             <ul class="small">

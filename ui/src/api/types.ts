@@ -767,7 +767,7 @@ export interface paths {
         put?: never;
         /**
          * Start a replay
-         * @description Redelivers or discards the publisher's messages that match all given fields. A field that is absent or null matches every message. An empty field returns 400, because it is usually a script's unset variable. A message must exist when the replay starts. The replay begins by queuing all its messages as `retrying`, unless space is short, and `matched` is null until it has done so. The replays and discards of one publisher select their messages in the order in which they were started, except for a replay that waits for space.
+         * @description Redelivers or discards the publisher's messages that match all given fields. A field that is absent or null matches every message. An empty field returns 400, because it is usually a script's unset variable. A message must exist when the replay starts. If the publisher has an order and is no link, the messages go back to their old places in it, and later unsent messages wait behind them. Without `to`, such a replay also takes the messages that are delivered before it has reached them. The replay begins by queuing all its messages as `retrying`, unless space is short, and `matched` is null until it has done so. The replays and discards of one publisher select their messages in the order in which they were started, except for a replay that waits for space.
          */
         post: operations["startReplay"];
         delete?: never;
@@ -812,7 +812,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Messages that were discarded before the publisher reached them, and that the replay has put back into the backlog, are still sent. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent. That happens only behind a message that is still pending, at a link, and below feature level 13. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -2858,6 +2858,8 @@ export interface components {
                  * @description Id of the message that must finish first.
                  */
                 blocking_message?: number;
+                /** @description Present if the message waits behind a replay. */
+                behind_replay?: boolean;
                 /**
                  * Format: int64
                  * @description Id of the latest message with the same key.
@@ -3287,6 +3289,11 @@ export interface components {
              */
             outside_filter?: number;
             /**
+             * @description Only in the response that starts the replay: what it does to the publisher's order, as in a dry run.
+             * @enum {string}
+             */
+            order?: "none" | "kept" | "partial" | "ignored";
+            /**
              * Format: int64
              * @description Number of matching messages that are finished, or were put back into the backlog because the publisher had not reached them yet.
              */
@@ -3366,11 +3373,18 @@ export interface components {
              * @description How many of them the publisher's current filter excludes, or `collapse_seconds` skips.
              */
             outside_filter?: number;
+            /**
+             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but the selectors can leave out later messages of a key, so old data can overwrite newer data. `ignored`: the publisher is a link, or the feature level is below 13, so that can happen too.
+             * @enum {string}
+             */
+            order?: "none" | "kept" | "partial" | "ignored";
+            /** @description true: discarded messages may go back into the backlog, where a cancel does not stop them. */
+            may_put_back?: boolean;
             /** @description false: not all messages were examined. */
             complete: boolean;
             /**
              * Format: int64
-             * @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches.
+             * @description Send it as `to`, so that messages that arrive after this count are left alone; null: none matches. Do not send it if `order` is `kept`, because the replay must then reach the present.
              */
             last_id: number | null;
             /** @description `matched`, by the state of the delivery. */

@@ -54,11 +54,11 @@ test('dead letters are sent again, and that is stopped', async (t) => {
     })
 })
 
-test('a replay of a discarded backlog says that it cannot be stopped', async (t) => {
+test('a replay of discarded messages behind a pending one says that it cannot be stopped', async (t) => {
     const { cluster, id, state } = await dead('returned', 1)
     await cluster.api('POST', `/api/publishers/${id}/pause`)
-    await publish(cluster, 'returned', [1, 2, 3])
-    await cluster.api('POST', `/api/publishers/${id}/replay`, { action: 'discard', state: 'pending' })
+    await publish(cluster, 'returned', [0, 7, 7, 7])
+    await cluster.api('POST', `/api/publishers/${id}/replay`, { action: 'discard', state: 'pending', q: '7' })
     await until('they are discarded', async () => (await state()).discarded === 3)
     const page = await visit(t, `messages?publisher=${id}&state=discarded`, { as: 'operate' })
     await page.getByRole('row').getByRole('checkbox').last().check()

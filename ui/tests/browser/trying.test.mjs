@@ -148,24 +148,26 @@ test('the form previews deletions, and a test warns that it really deletes', asy
     await says(page, /The test was a DELETE request.*404.*counts as delivered/)
 })
 
-test('each way to send again warns first if it ignores an order', async (t) => {
+test('each way to send again says first what it does to an order', async (t) => {
     const { receiver } = await node()
     receiver.answer('/ordered', 422)
     const { id, ids, cluster, visit, got, stored } = await prepare('ordered', ['"payload":1'], { ordering: 'key', max_attempts: 1, ...deletes })
     await until('it is dead', async () => (await stored()).dead === 1)
+    const waits = 'new messages wait behind it'
+    const partial = `not selected are not sent again.* An old deletion.*${waits}`
     const ways = [
-        [`publishers/${id}`, 'Send 1 dead letter again…'],
-        [`publishers/${id}/replay`, 'Count messages…'],
-        [`publishers?host=${new URL(receiver.url).host}`, 'Send dead letters again…'],
-        [`messages?publisher=${id}`, 'Send 1 again…'],
-        [`messages/${ids[0]}`, 'Send again'],
+        [`publishers/${id}`, 'Send 1 dead letter again…', partial],
+        [`publishers/${id}/replay`, 'Count messages…', waits],
+        [`publishers?host=${new URL(receiver.url).host}`, 'Send dead letters again…', partial],
+        [`messages?publisher=${id}`, 'Send 1 again…', `${warning}.* An old deletion`],
+        [`messages/${ids[0]}`, 'Send again', `${warning}.* An old deletion`],
     ]
     const page = await visit(t, 'topics')
-    for (const [address, button] of ways) {
+    for (const [address, button, said] of ways) {
         await page.goto(address)
         if (address.startsWith('messages?')) await page.locator('tbody').getByRole('checkbox').check()
         await press(page, button)
-        await says(page.getByRole('dialog'), new RegExp(`${warning}.* An old deletion`))
+        await says(page.getByRole('dialog'), new RegExp(said, 's'))
     }
     assert.equal(got().length, 1)
     await press(page.getByRole('dialog'), 'Send again')
@@ -175,7 +177,7 @@ test('each way to send again warns first if it ignores an order', async (t) => {
     await page.goto(`publishers/${id}`)
     await press(page, 'Send 1 dead letter again…')
     await page.getByRole('button', { name: 'Send 1 again' }).waitFor()
-    assert.equal(await page.getByText(warning).count(), 0)
+    assert.equal(await page.getByText(/overwrite its data|wait behind it/).count(), 0)
 })
 
 test('a preview without a match says why, and a corrected filter is offered its replay', async (t) => {

@@ -1,0 +1,59 @@
+"""How the cost of a replay grows with its size, at a publisher with an order by key."""
+
+import argparse
+import time
+from pathlib import Path
+
+from backlog import FastReceiver, add_publisher, add_topic, drain
+from nodes import Node
+
+AT_ONCE = 1000
+PAYLOAD = '"' + "x" * 198 + '"'
+
+
+def fill_with_keys(node: Node, messages: int, keys: int) -> None:
+    for first in range(0, messages, AT_ONCE):
+        lines = (
+            f'{{"topic":"prices","key":"product-{number % keys}","payload":{PAYLOAD}}}'
+            for number in range(first, min(first + AT_ONCE, messages))
+        )
+        node.post_lines("/api/messages/batch?group=topic", "\n".join(lines))
+
+
+def measure(
+    arguments: argparse.Namespace, binary: Path, messages: int, keys: int
+) -> tuple[float, float]:
+    """Returns the CPU seconds of the replay, and its peak of anonymous MiB."""
+    node = Node(binary, arguments.data_dir, arguments.flags)
+    receiver = FastReceiver(node.place)
+    try:
+        node.start().begin()
+        add_topic(node, "prices")
+        publisher = add_publisher(node, "prices", receiver.url(), batch="array")
+        fill_with_keys(node, messages, keys)
+        drain(node, [publisher])
+        # Only now, because the first delivery is faster without an order.
+        node.patch(f"/api/publishers/{publisher}", {"ordering": "key"})
+        cpu, peak = node.cpu_seconds(), 0.0
+        replay = node.post(f"/api/publishers/{publisher}/replay", {})["data"]
+        while replay["state"] == "running":
+            time.sleep(0.1)
+            peak = max(peak, node.anonymous_mib())
+            replay = node.get(f"/api/replays/{replay['id']}")["data"]
+        return node.cpu_seconds() - cpu, peak
+    finally:
+        receiver.close()
+        node.close()
+
+
+def bench(arguments: argparse.Namespace) -> None:
+    large, small = arguments.stored, arguments.stored // 10
+    print(f"\nA replay of {large:,} messages with `ordering: key` and `batch`, on one node\n")
+    print(f"| keys | CPU seconds | of {small:,} messages | of the other program | MiB |")
+    print("|---|---|---|---|---|")
+    for name, keys in (("1,000", 1000), ("all different", large)):
+        tenth = measure(arguments, arguments.binary, small, keys)[0]
+        cpu, memory = measure(arguments, arguments.binary, large, keys)
+        other = arguments.against and measure(arguments, arguments.against, large, keys)[0]
+        share = f"{cpu / other:.2f}" if other else ""
+        print(f"| {name} | {cpu:.1f} | {cpu / tenth:.1f} | {share} | {memory:.0f} |")

@@ -1,0 +1,168 @@
+/* Replays that keep an order, told as short stories.
+ * Finds a key that is stuck or out of order when its messages are far apart, parked or damaged. */
+#include "tests/unit/storage/story.h"
+
+#include "base/bounds.h"
+#include "storage/model/feature_level.h"
+#include "storage/repair/repair.h"
+
+static const int same[] = {0, 0, 0};
+
+static void begin(struct story *story, enum ordering ordering)
+{
+    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
+    story_begin(story, ordering, POISON_DEAD_LETTER);
+    command_level_encode(&story->entry, 900, &level);
+    assert_int_equal(story_tell(story).code, 0);
+}
+
+/* Publishes a message of the first key, which has this position, and settles it. */
+static void settle(struct story *story, uint64_t position, enum delivery_state state)
+{
+    story_publish(story, same, 1);
+    assert_int_equal(story_grant(story, position, position, &position, 1, NULL, 0), 0);
+    story_outcome(story, 1500, position, state);
+}
+
+static void start(struct story *story, uint64_t upto)
+{
+    const struct command_replay_start all = {
+        .publisher_id = 1, .from = 1, .upto = upto, .detailed = true};
+    command_replay_start_encode(&story->entry, 2000, &all);
+    assert_int_equal(story_tell(story).id, 1);
+}
+
+static void step(struct story *story, uint64_t upto, const uint64_t *positions, uint32_t count)
+{
+    const struct command_replay_step named = {
+        .replay_id = 1, .from = 1, .upto = upto, .count = count, .positions = positions};
+    command_replay_step_encode(&story->entry, 2000, &named);
+    assert_int_equal(story_tell(story).count, count);
+}
+
+/* Returns the only retry that may go; 0: none. */
+static uint64_t due(struct story *story)
+{
+    const struct due_range range = {.upto_ms = 9000, .in_order = true};
+    struct feed_item *items;
+    uint32_t count;
+    assert_int_equal(query_due(story_look(story), 1, range, 9, 9999, story_arena(story), &items,
+                               &count, &(uint64_t){0}, NULL),
+                     0);
+    assert_in_range(count, 0, 1);
+    return count > 0 ? items[0].position : 0;
+}
+
+static void attempt(struct story *story, uint64_t position, enum delivery_state state)
+{
+    assert_int_equal(due(story), position);
+    assert_int_equal(story_intent(story, 3000, position), 1);
+    assert_int_equal(due(story), 0);
+    story_outcome(story, 3000, position, state);
+}
+
+static void test_dead_letters_beyond_every_search_take_turns(void **state)
+{
+    enum { GAP = BOUND_OPEN_POSITIONS + 10 };
+    const uint64_t dead[] = {1, 1 + GAP, 1 + 2 * GAP};
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_KEY);
+    for (uint64_t position = 1; position <= dead[2]; position++) {
+        settle(&story, position, DELIVERY_RETRYING); /* That puts it into the index of keys. */
+        assert_int_equal(story_intent(&story, 1500, position), 1);
+        story_outcome(&story, 1500, position,
+                      position % GAP == 1 ? DELIVERY_DEAD : DELIVERY_DELIVERED);
+    }
+    start(&story, dead[2]);
+    step(&story, dead[2], dead, 3);
+    for (int i = 0; i < 3; i++) {
+        attempt(&story, dead[i], DELIVERY_RETRYING);
+        attempt(&story, dead[i], DELIVERY_DELIVERED);
+    }
+    assert_int_equal(story_publisher(&story).counts.backlog, 0);
+    story_end(&story);
+}
+
+static void test_a_message_that_was_discarded_while_parked_passes_no_other(void **state)
+{
+    const uint64_t first[] = {1}, parked[] = {2, 3}, last[] = {3};
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_KEY);
+    story_publish(&story, same, 3);
+    assert_int_equal(story_grant(&story, 1, 3, first, 1, parked, 2), 0);
+    story_outcome(&story, 1500, 1, DELIVERY_DELIVERED);
+    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 1600, 3).count, 1);
+    start(&story, 3);
+    step(&story, 3, last, 1);
+    assert_int_equal(due(&story), 0);
+    assert_int_equal(story_publisher(&story).counts.parked, 2);
+    assert_int_equal(story_unpark(&story, 0, 2, 2, 1, 2), 0);
+    story_end(&story);
+}
+
+static void test_an_empty_step_ends_the_hold_and_takes_it_again(void **state)
+{
+    const uint64_t next[] = {2};
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_STRICT);
+    settle(&story, 1, DELIVERY_DELIVERED);
+    story_publish(&story, same, 1);
+    start(&story, 1);
+    assert_true(story_explain(&story, 2, 2000).behind_replay);
+    step(&story, 0, NULL, 0);
+    assert_int_equal(story_explain(&story, 2, 2000).reason, REASON_QUEUED);
+    step(&story, 0, NULL, 0);
+    assert_int_equal(story_grant(&story, 2, 2, next, 1, NULL, 0), ERR_STALE);
+    story_end(&story);
+}
+
+static void test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost(void **state)
+{
+    static const enum database harmed[] = {DATABASE_DELIVERY, DATABASE_DELIVERY_STATE,
+                                           DATABASE_RETRY_DUE};
+    const struct store_options options = {.map_bytes = FIXTURE_MAP_BYTES};
+    const uint64_t all[] = {1, 2, 3};
+    (void)state;
+    for (int strict = 0; strict < 2; strict++) {
+        struct story story;
+        struct repair_report report;
+        struct encoder losses = {0};
+        struct error error = {0};
+        begin(&story, strict ? ORDERING_STRICT : ORDERING_KEY);
+        for (uint64_t position = 1; position <= 3; position++)
+            settle(&story, position, DELIVERY_DELIVERED);
+        start(&story, 3);
+        step(&story, 3, all, 3);
+        story_reopen(&story);
+        store_close(story.fixture.store);
+        story.fixture.store = NULL;
+        for (size_t i = 0; i < sizeof harmed / sizeof *harmed; i++)
+            assert_true(fixture_damage(&story.fixture, harmed[i], 0, FIXTURE_ONE_BYTE));
+        expect_ok(store_repair(story.fixture.directory, &options, &report, &losses, &error),
+                  &error);
+        encoder_close(&losses);
+        fixture_reopen(&story.fixture);
+        const struct command_pause resume = {.publisher_id = 1};
+        command_pause_encode(&story.entry, 2500, &resume);
+        assert_int_equal(story_tell(&story).code, 0);
+        for (uint64_t position; (position = due(&story)) != 0;)
+            attempt(&story, position, DELIVERY_DELIVERED);
+        assert_int_equal(story_delivery(&story, 3).state, DELIVERY_DELIVERED);
+        assert_int_equal(story_publisher(&story).counts.retrying, 0);
+        story_end(&story);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_dead_letters_beyond_every_search_take_turns),
+        cmocka_unit_test(test_a_message_that_was_discarded_while_parked_passes_no_other),
+        cmocka_unit_test(test_an_empty_step_ends_the_hold_and_takes_it_again),
+        cmocka_unit_test(test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
