@@ -5,6 +5,7 @@ import hmac
 import json
 import shutil
 import struct
+import time
 from datetime import datetime, timedelta, timezone
 
 import pytest
@@ -391,6 +392,36 @@ def test_a_centre_restored_from_a_backup_without_messages_gets_all_again(
     assert second.stop() == 0
     assert run_program("check", f"--data-dir={second.directory}").returncode == 0
     assert site.delete(f"/api/publishers/{publisher}").status == 204
+
+
+def test_a_restored_centre_gets_back_a_last_message_that_was_retried_by_hand(
+    new_node, site, line, topic, tmp_path
+):
+    line.centre = first = new_node()
+    wait_level(first)
+    first.topic(topic)
+    publisher = link(site, line.base, topic, retry_max_seconds=1)
+    path = f"/api/publishers/{publisher}"
+    site.wait_state(site.publish("kept", topic)["id"], "delivered")
+    backup(first, tmp_path / "centre.backup")
+    site.post(f"{path}/pause")
+    lost = site.publish("lost", topic)["id"]
+    assert site.post(f"/api/messages/{lost}/discard").status == 200
+    site.post(f"{path}/resume")
+    time.sleep(1)  # Nothing shows when the link has moved past the discarded message.
+    assert site.post(f"/api/messages/{lost}/retry").status == 200
+    site.wait_state(lost, "delivered")
+    line.down()
+    site.publish("new", topic)
+    last_error(site, publisher)
+    second = new_node(start=False)
+    restore(tmp_path / "centre.backup", second)
+    line.centre = second.start()
+    line.up()
+    wait_until(lambda: ["lost"] in stored(second, topic), "the site has replayed it")
+    site.wait_backlog(publisher)
+    assert stored(second, topic)[-1] in ("new", ["new"])
+    assert site.delete(path).status == 204
 
 
 def test_a_centre_restored_from_the_backup_of_its_site_skips_nothing(node, new_node, tmp_path):
