@@ -4,7 +4,7 @@ import argparse
 import time
 from pathlib import Path
 
-from backlog import FastReceiver, add_publisher, add_topic, drain
+from backlog import FastReceiver, add_publisher, add_topic, drain, fill
 from nodes import Node
 
 AT_ONCE = 1000
@@ -46,7 +46,38 @@ def measure(
         node.close()
 
 
+def rates_without_order(arguments: argparse.Namespace, messages: int) -> tuple[float, float]:
+    """Returns the messages a second of a backlog, and of its replay."""
+    node = Node(arguments.binary, arguments.data_dir, arguments.flags)
+    receiver = FastReceiver(node.place)
+    try:
+        node.start().begin()
+        add_topic(node, "events")
+        publisher = add_publisher(node, "events", receiver.url())
+        fill(node, "events", messages)
+        rates = []
+        for turn, action in enumerate(("resume", "replay"), 1):
+            began = time.monotonic()
+            node.post(f"/api/publishers/{publisher}/{action}", {})
+            while node.metric("postoffice_delivery_attempts_succeeded_total") < turn * messages:
+                time.sleep(0.05)
+            rates.append(messages / (time.monotonic() - began))
+        return rates[0], rates[1]
+    finally:
+        receiver.close()
+        node.close()
+
+
+def bench_without_order(arguments: argparse.Namespace) -> None:
+    messages = arguments.stored // 10
+    backlog, replay = rates_without_order(arguments, messages)
+    print(f"\n{messages:,} messages without an order, on one node\n")
+    print("| a second as a backlog | as a replay | ratio |\n|---|---|---|")
+    print(f"| {backlog:,.0f} | {replay:,.0f} | {replay / backlog:.2f} |")
+
+
 def bench(arguments: argparse.Namespace) -> None:
+    bench_without_order(arguments)
     large, small = arguments.stored, arguments.stored // 10
     print(f"\nA replay of {large:,} messages with `ordering: key` and `batch`, on one node\n")
     print(f"| keys | CPU seconds | of {small:,} messages | of the other program | MiB |")

@@ -6,7 +6,13 @@
  * replay runs, a separate read looks for such messages. A new leader looks once through all retries. */
 #include "pipeline_internal.h"
 
+#include "base/bounds.h"
+
 #include <sys/param.h>
+
+/* Each read of retries waits for a commit of the store, so a replay reads enough for this long.
+ * What all replays hold in memory is then limited by what the node can send. */
+enum { AHEAD_MS = 100 };
 
 bool replay_takes_turns(const struct pipeline *pipeline, const struct prefetched *retry)
 {
@@ -34,7 +40,7 @@ void replay_note_settled(struct pipeline *pipeline, const struct slot *slot)
 bool replay_reads_unsent(struct pipeline *pipeline, struct due_range *range)
 {
     struct retries *retries = &pipeline->retries;
-    if (!retries->unsent.behind_replay || retries->unsent.is_searched ||
+    if (retries->replayed.count == 0 || retries->unsent.is_searched ||
         retries->unsent.from_ms == UINT64_MAX)
         return false;
     retries->unsent.is_searched = retries->unsent.is_read = true;
@@ -43,13 +49,26 @@ bool replay_reads_unsent(struct pipeline *pipeline, struct due_range *range)
     return true;
 }
 
+uint32_t replay_ahead(const struct pipeline *pipeline, uint64_t now_ms)
+{
+    const struct retries *retries = &pipeline->retries;
+    if (retries->replayed.were_dropped)
+        return 0;
+    uint64_t lasted_ms = now_ms - MIN(now_ms, retries->replayed.taken_ms);
+    /* At most twice as many, because free slots take the first window at once. */
+    uint64_t count = (uint64_t)retries->replayed.count * AHEAD_MS / MAX(lasted_ms, AHEAD_MS / 2);
+    return (uint32_t)MIN(count, BOUND_FEED_MESSAGES);
+}
+
 void replay_take_due(struct pipeline *pipeline, bool is_valid, const struct prefetched *messages,
-                     uint32_t count)
+                     uint32_t count, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
-    retries->unsent.behind_replay = false;
+    retries->replayed.count = 0;
+    retries->replayed.taken_ms = now_ms;
+    retries->replayed.were_dropped = false;
     for (uint32_t i = 0; is_valid && i < count; i++)
-        retries->unsent.behind_replay |= replay_takes_turns(pipeline, &messages[i]);
+        retries->replayed.count += replay_takes_turns(pipeline, &messages[i]);
     if (!retries->unsent.is_read)
         return;
     retries->unsent.is_read = false;
