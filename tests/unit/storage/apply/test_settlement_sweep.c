@@ -83,11 +83,46 @@ static void test_a_sweep_that_is_far_behind_catches_up_all_the_same(void **state
     story_end(&story);
 }
 
+static uint64_t oldest_position(struct story *story)
+{
+    struct transaction transaction;
+    struct cursor cursor;
+    struct settlement_run run;
+    assert_int_equal(
+        transaction_begin(story->fixture.store->environment, false, &transaction, NULL), 0);
+    assert_int_equal(
+        cursor_open_at(&transaction, DATABASE_SETTLED, slice_of(NULL, 0), &cursor, NULL), 0);
+    assert_int_equal(settlement_run_decode(cursor.key, cursor.content, &run), 0);
+    uint64_t position = settlement_run_at(&run, 0).position;
+    cursor_close(&cursor);
+    transaction_abort(&transaction);
+    return position;
+}
+
+/* Going round would first examine all the valid runs that follow. */
+static void test_what_retention_outdates_is_removed_first(void **state)
+{
+    const struct command_expire expire = {
+        .topic_id = 1, .from = 1, .upto = REMOVED, .cutoff_ms = 2000};
+    struct story story;
+    uint64_t runs = 0;
+    (void)state;
+    begin(&story);
+    commit(&story, &runs);
+    command_expire_encode(&story.entry, 2000, &expire);
+    assert_int_equal(story_tell(&story).count, REMOVED);
+    for (int i = 0; i < REMOVED / RUN_SETTLEMENTS_MAX; i++)
+        commit(&story, &runs);
+    assert_int_equal(oldest_position(&story), REMOVED + 1);
+    story_end(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_commit_waits_for_few_pages_and_later_ones_do_the_rest),
         cmocka_unit_test(test_a_sweep_that_is_far_behind_catches_up_all_the_same),
+        cmocka_unit_test(test_what_retention_outdates_is_removed_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
