@@ -57,7 +57,7 @@ static int split_scope(struct search *search, const struct search_scope *scope,
 
 /* Adds a stream for the small parts, and one for the large ones. `range` has floor and ceiling. */
 static int add_levels(struct search *search, struct streams *streams, struct stream range,
-                      struct search_scope scope, uint64_t hash, uint64_t from, struct error *error)
+                      struct search_scope scope, uint32_t hash, uint64_t from, struct error *error)
 {
     struct index_view *index = search->index;
     int rc = 0;
@@ -171,7 +171,7 @@ int search_choose_term(struct search *search, const struct search_scope *scope,
 
 /* ---- Adding streams ---- */
 
-static int add_term(struct search *search, struct search_scope scope, uint64_t hash,
+static int add_term(struct search *search, struct search_scope scope, uint32_t hash,
                     struct error *error)
 {
     const struct stream range = {.floor = search->first_id,

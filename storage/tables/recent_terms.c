@@ -7,7 +7,7 @@
 
 enum { TAG_BITS = 16 };
 
-static uint16_t tag_of(uint32_t topic_id, uint64_t hash)
+static uint16_t tag_of(uint32_t topic_id, uint32_t hash)
 {
     return (uint16_t)(hash + topic_id);
 }

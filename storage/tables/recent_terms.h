@@ -29,7 +29,7 @@ void recent_terms_add(struct recent_terms *recent, uint64_t id, const struct ter
                       uint32_t count);
 
 struct recent_query {
-    uint64_t hash;
+    uint32_t hash;
     const uint32_t *topics;
     uint32_t topic_count;
     uint64_t after_id;

@@ -13,6 +13,8 @@
 enum {
     TOPICS = 3,
     FIRST_MS = 1000,
+    TWIN = 87666,
+    OTHER_TWIN = 89493,
 };
 
 struct world {
@@ -23,6 +25,7 @@ struct world {
     uint64_t random;
     uint64_t now_ms;
     uint64_t last_id;
+    uint32_t more_bits;      /* Makes the parts of the index larger, from its next start on. */
     uint32_t topics[TOPICS]; /* Ids; 0: deleted. */
     uint32_t topic_count;    /* Ever. */
 };
@@ -47,8 +50,9 @@ static inline void index_open_here(struct world *world)
 {
     struct error error = {0};
     expect_ok(index_open(world->index_directory, FIXTURE_MAP_BYTES, &world->index, &error), &error);
-    world->index->small.bits = 4; /* So that a short history has many parts, and merges them. */
-    world->index->large.bits = 8;
+    /* So that a short history has many parts, and merges them. */
+    world->index->small.bits = 4 + world->more_bits;
+    world->index->large.bits = 8 + world->more_bits / 2;
 }
 
 static inline void make_topic(struct world *world, uint32_t place)
@@ -94,6 +98,13 @@ static inline void world_close(struct world *world)
 
 static const char *const values[] = {"1", "\"1\"", "\"x\\u0041\"", "[1]", "null"};
 
+/* Writes a value of the attribute `n`. One in forty is one of two that have the same hash. */
+static inline void draw_number(struct world *world, char text[16])
+{
+    uint32_t number = below(world, 400);
+    snprintf(text, 16, "%u", number < 390 ? number : number % 2 == 0 ? TWIN : OTHER_TWIN);
+}
+
 static inline void publish(struct world *world)
 {
     uint32_t count = 1 + below(world, 30);
@@ -103,7 +114,7 @@ static inline void publish(struct world *world)
         char payload[100];
         char number[16];
         struct encoder attributes = {0};
-        snprintf(number, sizeof number, "%u", below(world, 400));
+        draw_number(world, number);
         snprintf(payload, sizeof payload, "{\"a\":%s,\"b\":[%u],\"t\":\"w%u\"}",
                  values[below(world, 5)], below(world, 4), below(world, 9));
         if (below(world, 2) == 0)

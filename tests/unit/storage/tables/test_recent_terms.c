@@ -19,7 +19,7 @@ static void *add_all(void *argument)
     for (uint64_t id = FIRST_ID; id <= LAST_ID; id++) {
         struct term_entry entries[TERMS];
         for (uint64_t i = 0; i < TERMS; i++)
-            entries[i] = (struct term_entry){TOPIC, (id + i) % HASHES, id};
+            entries[i] = (struct term_entry){TOPIC, (uint32_t)((id + i) % HASHES), id};
         recent_terms_add(&world->recent, id, entries, TERMS);
         atomic_store(&world->last_id, id);
     }
@@ -27,7 +27,7 @@ static void *add_all(void *argument)
 }
 
 /* Returns how many messages the ring knows. */
-static uint64_t check(struct world *world, uint64_t hash, uint64_t after_id)
+static uint64_t check(struct world *world, uint32_t hash, uint64_t after_id)
 {
     struct arena arena = {0};
     const struct recent_query query = {hash, &(uint32_t){TOPIC}, 1, after_id,
@@ -54,7 +54,7 @@ static void test_every_known_message_is_found_by_its_terms(void **state)
     while (atomic_load(&world.last_id) < LAST_ID)
         (void)check(&world, random_below(&seed, HASHES), 0);
     pthread_join(writer, NULL);
-    for (uint64_t hash = 0; hash < HASHES; hash++)
+    for (uint32_t hash = 0; hash < HASHES; hash++)
         assert_int_equal(check(&world, hash, 0), RECENT_TERMS / TERMS);
     assert_int_equal(check(&world, 0, LAST_ID - 1000), 1000);
     recent_terms_close(&world.recent);
