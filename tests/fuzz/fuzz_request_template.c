@@ -62,7 +62,8 @@ static void fill(struct slice path, struct slice header, struct slice payload)
                                               .header_templates = encoder_slice(&headers)};
     struct json_scan scan = json_scan_of(encoder_slice(&envelope));
     if (json_scan_value(&scan, &value) && json_scan_end(&scan)) {
-        request_template_fill(&options, &(struct message){0}, encoder_slice(&envelope), &filled);
+        request_template_fill(&options, &(struct message){0}, encoder_slice(&envelope), NULL,
+                              &filled);
         if (filled.fault[0] == '\0')
             check_url(encoder_slice(&filled.url), path);
         check_headers(encoder_slice(&filled.headers));

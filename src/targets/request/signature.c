@@ -1,7 +1,10 @@
 #include "signature.h"
 
 #include "base/base64.h"
+#include "base/hex.h"
 #include "base/memory.h"
+#include "base/slice_parse.h"
+#include "storage/model/model.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -14,7 +17,7 @@
 
 static const char prefix[] = "whsec_";
 
-enum { PREFIX_LENGTH = sizeof prefix - 1, DIGEST_SIZE = 32 };
+enum { PREFIX_LENGTH = sizeof prefix - 1, DIGEST_SIZE = SIGNATURE_DIGEST_SIZE };
 
 /* ---- Secrets ---- */
 
@@ -23,6 +26,10 @@ bool signature_key_read(struct slice secret, struct signature_key *ret_key)
     enum { TEXT_MAX = (SIGNATURE_KEY_MAX + 2) / 3 * 4 };
     uint8_t bytes[TEXT_MAX / 4 * 3 + 3];
     size_t length = 0;
+    if (slice_take_prefix(&secret, SECRET_TEXT_PREFIX)) {
+        *ret_key = (struct signature_key){.text = secret.data, .length = secret.length};
+        return secret.length > 0;
+    }
     if (secret.length < PREFIX_LENGTH || secret.length - PREFIX_LENGTH > TEXT_MAX ||
         memcmp(secret.data, prefix, PREFIX_LENGTH) != 0)
         return false;
@@ -31,6 +38,7 @@ bool signature_key_read(struct slice secret, struct signature_key *ret_key)
                 length >= SIGNATURE_KEY_MIN && length <= SIGNATURE_KEY_MAX;
     if (good) {
         memcpy(ret_key->bytes, bytes, length);
+        ret_key->text = NULL;
         ret_key->length = length;
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
@@ -42,13 +50,18 @@ void signature_key_wipe(struct signature_key *key)
     OPENSSL_cleanse(key, sizeof *key);
 }
 
-bool signature_secret_new(char secret[SIGNATURE_SECRET_SIZE])
+bool signature_secret_new(struct slice old, char secret[SIGNATURE_SECRET_SIZE])
 {
     uint8_t bytes[SIGNATURE_KEY_NEW];
     if (RAND_bytes(bytes, sizeof bytes) != 1)
         return false;
-    memcpy(secret, prefix, PREFIX_LENGTH);
-    EVP_EncodeBlock((uint8_t *)secret + PREFIX_LENGTH, bytes, sizeof bytes);
+    if (slice_take_prefix(&old, SECRET_TEXT_PREFIX)) {
+        memcpy(secret, SECRET_TEXT_PREFIX, sizeof SECRET_TEXT_PREFIX);
+        hex_encode(secret + strlen(SECRET_TEXT_PREFIX), bytes, sizeof bytes);
+    } else {
+        memcpy(secret, prefix, PREFIX_LENGTH);
+        EVP_EncodeBlock((uint8_t *)secret + PREFIX_LENGTH, bytes, sizeof bytes);
+    }
     OPENSSL_cleanse(bytes, sizeof bytes);
     return true;
 }
@@ -85,12 +98,13 @@ void signer_free(struct signer *signer)
     free(signer);
 }
 
-static bool hmac(struct signer *signer, const struct signature_key *key, struct slice head,
+bool signer_hmac(struct signer *signer, const struct signature_key *key, struct slice head,
                  struct slice body, uint8_t digest[DIGEST_SIZE])
 {
     size_t length = 0;
     return signer->context != NULL &&
-           EVP_MAC_init(signer->context, key->bytes, key->length, NULL) == 1 &&
+           EVP_MAC_init(signer->context, key->text != NULL ? key->text : key->bytes, key->length,
+                        NULL) == 1 &&
            EVP_MAC_update(signer->context, head.data, head.length) == 1 &&
            EVP_MAC_update(signer->context, body.data, body.length) == 1 &&
            EVP_MAC_final(signer->context, digest, &length, DIGEST_SIZE) == 1 &&
@@ -109,7 +123,7 @@ size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNAT
     for (int i = 0; i < SIGNATURE_KEYS; i++) {
         if (keys[i].length == 0)
             continue;
-        if (!hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body, digest))
+        if (!signer_hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body, digest))
             return 0;
         if (used > 0)
             value[used++] = ' ';

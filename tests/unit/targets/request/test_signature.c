@@ -106,8 +106,8 @@ static void test_new_secrets(void **state)
     char other[SIGNATURE_SECRET_SIZE];
     struct signature_key key;
     (void)state;
-    assert_true(signature_secret_new(one));
-    assert_true(signature_secret_new(other));
+    assert_true(signature_secret_new(slice_text(""), one));
+    assert_true(signature_secret_new(slice_text(""), other));
     assert_string_not_equal(one, other);
     assert_true(signature_key_read(slice_text(one), &key));
     assert_int_equal(key.length, SIGNATURE_KEY_NEW);
@@ -148,8 +148,8 @@ static void test_library_verifies(void **state)
             body[k] = (char)('0' + random_next(&random) % 10);
         body[0] = '1'; /* A number is JSON, too. */
         body[length] = '\0';
-        assert_true(signature_secret_new(one));
-        assert_true(signature_secret_new(other));
+        assert_true(signature_secret_new(slice_text(""), one));
+        assert_true(signature_secret_new(slice_text(""), other));
         uint64_t now = (uint64_t)time(NULL);
         sign(one, other, "msg_1", now, slice_text(body), value);
         library_verifies(modules, now, one, value, body, true);

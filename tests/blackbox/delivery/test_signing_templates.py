@@ -1,0 +1,205 @@
+"""Header templates that sign, for receivers that verify another scheme than Standard Webhooks."""
+
+import base64
+import hmac
+import os
+import re
+import subprocess
+
+import pytest
+
+from node import ROOT, free_port
+from puller import fetch, settle
+from receiver import Reply, fail_first
+from steps.cli import good, run_at
+from steps.publishers import SECRET, create, patch
+
+MODULES = os.environ.get("POSTOFFICE_NODE_MODULES")
+PARTS = ("hex", "base64", "timed_hex", "timestamp", "standard")
+ALL = {f"x-{part}": f"{{{{/signature/{part}}}}}" for part in PARTS}
+FORGED = {"signature": dict.fromkeys(PARTS, "forged")}
+SHAPES = [
+    {},
+    {"body_format": "envelope"},
+    {"body_format": "cloudevents"},
+    {"body_format": "payload_with_attributes"},
+    {"body_template": '{"text": "é {{/payload/text}}"}', "path_template": "/{{/id}}"},
+    {"delete_when": {"payload": {"/text": {"prefix": ""}}}, "delete_path": "/{{/id}}"},
+]
+
+
+def key_of(secret):
+    return secret[5:].encode() if secret.startswith("text:") else base64.b64decode(secret[6:])
+
+
+def expected(headers, body, secret):
+    def digest(head):
+        return hmac.digest(key_of(secret), head.encode() + body, "sha256")
+
+    stamp = headers["webhook-timestamp"]
+    standard = "v1," + base64.b64encode(digest(f"{headers['webhook-id']}.{stamp}.")).decode()
+    return {
+        "x-hex": digest("").hex(),
+        "x-base64": base64.b64encode(digest("")).decode(),
+        "x-timed_hex": digest(f"{stamp}.").hex(),
+        "x-timestamp": stamp,
+        "x-standard": standard,
+        "webhook-signature": standard,
+    }
+
+
+def assert_signed(headers, body, secret):
+    wanted = expected(headers, body, secret)
+    assert {name: headers[name] for name in wanted} == wanted
+
+
+def random_secret(seed):
+    if seed.random() < 0.3:
+        return "whsec_" + base64.b64encode(seed.randbytes(seed.randint(24, 64))).decode()
+    length = seed.choice([1, 23, 64, 65, 300])
+    return "text:" + seed.choice(["", "whsec_", "text:"]) + "".join(seed.choices('a0 é"\\=*', k=length))
+
+
+@pytest.mark.sanitize
+def test_every_attempt_signs_the_bytes_that_are_sent(node, new_receiver, seed):
+    receiver = new_receiver(fail_first(1))
+    node.topic()
+    secrets = [random_secret(seed) for _ in SHAPES * 3]
+    for number, (secret, shape) in enumerate(zip(secrets, SHAPES * 3)):
+        templates = {**ALL, "x-number": f"{number}"}
+        node.publisher(f"{receiver.url}/{number}", secret=secret, header_templates=templates,
+                       seconds_retry=1, **shape)
+    for size in (0, 70, 100_000):
+        text = "".join(seed.choices('a é"\n', k=size))
+        node.publish({"text": text, **FORGED}, attributes={"signature": "forged"})
+    for number in range(len(secrets)):
+        node.wait_backlog(number + 1)
+    requests = receiver.arrived()
+    assert len(requests) > 3 * len(secrets)
+    for request in requests:
+        assert_signed(request.headers, request.body, secrets[int(request.headers["x-number"])])
+
+
+def test_a_pulled_request_is_signed(node):
+    node.topic()
+    node.publisher("pull://anonymous/", secret="text:old", header_templates=ALL,
+                   body_template='{"order": "{{/payload}}"}')
+    node.publish(7)
+    (request,) = fetch(node)
+    assert_signed(request["headers"], request["body"].encode(), "text:old")
+    settle(node, [request], 500)
+    assert request["headers"]["x-hex"].encode() not in node.get("/api/messages/1").body
+
+
+def test_a_senders_header_does_not_replace_a_signature(node, receiver):
+    node.topic(inbox="hmac", inbox_secret="key", inbox_auth_header="x-hex", inbox_headers=["x-*"])
+    node.publisher(receiver.url, secret="text:old", header_templates=ALL, body_format="original")
+    sent = {"x-hex": hmac.new(b"key", b"\xff\x00", "sha256").hexdigest(), "x-base64": "forged"}
+    assert node.post("/in/orders", b"\xff\x00", sent).status < 300
+    (request,) = receiver.wait_requests(1)
+    assert request.body == b"\xff\x00" and {len(request.headers.get_all(name)) for name in ALL} == {1}
+    assert_signed(request.headers, request.body, "text:old")
+
+
+def test_no_reader_sees_a_signature(node, new_receiver):
+    def echo(request):
+        return Reply(400, body=" ".join(request.headers[name] for name in ALL).encode())
+
+    receiver = new_receiver(echo)
+    node.topic()
+    templates = {**ALL, "x-kind": "{{/payload/kind}}", "x-envelope": "{{}}"}
+    node.publisher(receiver.url, secret="text:old secret", header_templates=templates, max_attempts=1)
+    node.publish({"kind": "visible"})
+    node.wait_backlog(1)
+    shown = node.get("/api/messages/1/request?publisher=1").json()["data"]["headers"]
+    assert [shown[name] for name in (*ALL, "webhook-signature")] == ["***"] * 6
+    assert shown["x-kind"] == "visible"
+    answers = [
+        node.post("/api/publishers/1/test", {"payload": {"kind": "visible"}}),
+        node.post("/api/publishers/1/preview", {}),
+        *(node.get(f"/api/{path}") for path in ("messages/1", "messages/1/explain?publisher=1",
+                                                "publishers", "audit", "history")),
+    ]
+    assert {answer.status for answer in answers} == {200}
+    told = node.log() + "".join(answer.body.decode() for answer in answers)
+    assert "old secret" not in told
+    for request in receiver.wait_requests(2):
+        assert "signature" not in request.headers["x-envelope"]
+        for name in ALL.keys() - {"x-timestamp"}:
+            assert request.headers[name][3:] not in told, name
+
+
+def test_a_rotation_keeps_the_form_and_overlaps_only_in_the_standard_signature(node, receiver):
+    node.topic()
+    node.publisher(receiver.url, secret="text:old", header_templates=ALL)
+    done = run_at(node, "publisher", "rotate-secret", "1")
+    fresh = good(done).strip()
+    assert re.fullmatch("text:[0-9a-f]{64}", fresh)
+    assert "applies at once" in done.stderr and 'the part after "text:"' in done.stderr
+    node.publish(1)
+    (request,) = receiver.wait_requests(1)
+    old, new = (expected(request.headers, request.body, each) for each in ("text:old", fresh))
+    both = f"{new['x-standard']} {old['x-standard']}"
+    assert {name: request.headers[name] for name in new} == {
+        **new, "x-standard": both, "webhook-signature": both}
+    only_standard = {"header_templates": {"x-standard": ALL["x-standard"]}}
+    assert patch(node, 1, only_standard).status == 200
+    assert not node.post("/api/publishers/1/rotate-secret").json().get("warnings")
+
+
+@pytest.mark.parametrize("options, field, text", [
+    ({"header_templates": ALL}, "secret", "is required, because header_templates"),
+    ({"secret": "text:"}, "secret", "text: and the key itself"),
+    ({"secret": "bare"}, "secret", "text: and the key itself"),
+    ({"secret": SECRET, "header_templates": {"x": "{{/signature}}"}}, "header_templates", "timed_hex"),
+    ({"secret": SECRET, "header_templates": {"x": "{{/signature/sha1}}"}}, "header_templates", "timed_hex"),
+    ({"secret": SECRET, "path_template": "/{{/signature/hex}}"}, "path_template", "only header_templates"),
+    ({"secret": SECRET, "body_template": '["{{/signature/hex}}"]'}, "body_template", "envelope"),
+])
+def test_a_signature_that_cannot_be_made_is_refused(shared, name, options, field, text):
+    shared.topic(name)
+    answer = create(shared, name, **options)
+    assert answer.status == 400, answer
+    assert field in answer.body.decode() and text in answer.body.decode(), answer
+
+
+def test_a_change_cannot_part_a_signing_template_from_its_secret(node):
+    node.topic()
+    node.publisher("http://127.0.0.1:1/", active=False)
+    assert patch(node, 1, {"header_templates": ALL}).status == 400
+    assert patch(node, 1, {"header_templates": ALL, "secret": "text:old"}).status == 200
+    assert patch(node, 1, {"secret": None}).status == 400
+    assert patch(node, 1, {"secret": None, "header_templates": None}).status == 200
+
+
+@pytest.mark.skipif(MODULES is None, reason="POSTOFFICE_NODE_MODULES names no libraries of senders")
+def test_the_libraries_of_stripe_github_and_svix_accept_only_the_right_secret(node):
+    """All three get the same secret, which two use as text, and Svix decodes."""
+    port = free_port()
+    schemes = {
+        "stripe": (f"text:{SECRET}", {
+            "stripe-signature": "t={{/signature/timestamp}},v1={{/signature/timed_hex}}"}),
+        "github": (f"text:{SECRET}", {
+            "x-hub-signature-256": "sha256={{/signature/hex}}",
+            "x-github-event": "ping", "x-github-delivery": "{{/public_id}}"}),
+        "svix": (SECRET, {
+            "svix-id": "{{/public_id}}", "svix-timestamp": "{{/signature/timestamp}}",
+            "svix-signature": "{{/signature/standard}}"}),
+    }
+    command = ["node", ROOT / "tests/blackbox/clients/makers.cjs", str(port), SECRET]
+    with subprocess.Popen(command, env={**os.environ, "NODE_PATH": MODULES}, stdout=subprocess.PIPE) as makers:
+        try:
+            assert makers.stdout.readline() == b"ready\n"
+            for scheme, (secret, templates) in schemes.items():
+                for is_right in (True, False):
+                    topic = f"{scheme}-{is_right}"
+                    node.topic(topic)
+                    made = node.publisher(f"http://127.0.0.1:{port}/{scheme}", topic, max_attempts=1,
+                                          secret=secret if is_right else "text:wrong",
+                                          header_templates=templates)
+                    node.publish({"zen": "é", "total": 9.9}, topic)
+                    node.wait_backlog(made["id"])
+                    state = node.publisher_state(made["id"])
+                    assert (state["delivered"], state["dead"]) == (is_right, not is_right), topic
+        finally:
+            makers.kill()
