@@ -12,6 +12,7 @@ from receiver import Reply
 from senders import SECRET, event, renamed, signed
 from steps.access import limited, new_token, patch
 from steps.clustering import library
+from steps.delivery import verify
 from steps.inbox import OTHER, before_an_outage, change, inbox, post, send
 
 MODULES = os.environ.get("POSTOFFICE_NODE_MODULES")
@@ -117,7 +118,7 @@ def test_nothing_is_signed_for_customers_tests_or_what_a_link_brings(node, share
     assert post(shared, name, b"linked", kind="standard").status == 200
     assert post(node, name, b"direct", kind="standard").status == 200
     requests = receiver.wait_requests(9)
-    with_signature = [each for each in requests if "webhook-signature" in each.headers]
+    with_signature = [each for each in requests if "webhook-signature" in each.headers and verify(each, SECRET)]
     assert [(each.path, each.body) for each in with_signature] == [("/hook/own", b"direct")]
 
 
