@@ -131,6 +131,7 @@ static void write_view(struct request *request, struct json_writer *json,
     if (is_new) {
         json_member_u64(json, "outside_filter", result->outside_filter);
         json_member_string(json, "order", order_text(result->outlook.order));
+        json_member_time(json, "removed_before", result->removed_before_ms);
     }
     json_write_end(json, '}');
 }
@@ -163,6 +164,7 @@ static void on_tried(struct request *request, const struct backend_result *resul
     json_member_u64(&json, "outside_filter", result->outside_filter);
     json_member_string(&json, "order", order_text(result->outlook.order));
     json_member_boolean(&json, "may_put_back", result->outlook.may_put_back);
+    json_member_time(&json, "removed_before", result->removed_before_ms);
     json_member_boolean(&json, "complete", !result->messages.incomplete);
     json_member_u64_or_null(&json, "last_id", result->messages.last_id);
     json_write_name(&json, "sample");

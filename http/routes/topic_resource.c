@@ -15,6 +15,7 @@ static void write_members(struct json_writer *json, const struct topic *topic)
     topic_options_write(json, &topic->options);
     json_member_time(json, "created_at", topic->created_ms);
     json_member_u64(json, "messages", topic->messages - topic->gone);
+    json_member_u64(json, "published", topic->messages);
     json_member_u64(json, "scheduled", topic->scheduled);
     json_member_u64(json, "bytes", topic->bytes);
     json_member_u64(json, "publishers", topic->publishers);

@@ -114,7 +114,7 @@ static int find_topic(struct service_read *read, struct view *view, struct topic
         topic->options.name = message.topic;
         if (rc == 0)
             read->result.topics.message = id_source_of(&message.message);
-        return rc;
+        return rc == ERR_NOT_FOUND ? query_message_absence(view, read->id, error) : rc;
     }
     uint32_t publisher_id = (uint32_t)read->id;
     if (read->resource == RESOURCE_REPLAY) {

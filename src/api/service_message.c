@@ -46,7 +46,7 @@ static int run_message(struct service_read *read, struct view *view, struct erro
     read->result.messages.all = message;
     int rc = query_message(view, read->id, arena, message, error);
     if (rc != 0)
-        return rc;
+        return rc == ERR_NOT_FOUND ? query_message_absence(view, read->id, error) : rc;
     uint32_t count =
         message->delivery_count < BOUND_EXPLAINED ? message->delivery_count : BOUND_EXPLAINED;
     struct backend_explanation *explanations = explanations_of(read, count);

@@ -511,7 +511,7 @@ export interface paths {
         put?: never;
         /**
          * Create a publisher
-         * @description The publisher also delivers the messages that the topic already stores, unless you set `from_now`.
+         * @description The publisher also delivers the messages that the topic already stores, unless you set `from_now`. A customer's publisher without a `secret` gets one, which only this response shows. Tokens of other roles than `subscribe` can decline that with `"secret": null`.
          */
         post: operations["createPublisher"];
         delete?: never;
@@ -741,7 +741,7 @@ export interface paths {
         put?: never;
         /**
          * Rotate the signing secret
-         * @description Generates a new secret. For 24 hours requests are also signed with the old secret, so that the receiver has time to switch.
+         * @description Generates a new secret in the form of the old one. For 24 hours `webhook-signature` is also signed with the old secret, so that the receiver has time to switch. The placeholders `hex`, `base64` and `timed_hex` of `header_templates` switch at once.
          */
         post: operations["rotateSecret"];
         delete?: never;
@@ -1599,6 +1599,11 @@ export interface components {
             messages: number;
             /**
              * Format: int64
+             * @description Number of messages that the topic has ever had. A scheduled message counts when it is due or cancelled.
+             */
+            published: number;
+            /**
+             * Format: int64
              * @description Number of scheduled messages.
              */
             scheduled: number;
@@ -1797,7 +1802,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description The key that signs requests (Standard Webhooks): `whsec_` and the base64 of 24 to 64 bytes. Only the response that sets it shows it. After a change, the old secret also signs for 24 hours. Default: requests are not signed. */
+            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 64 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
             secret?: string | null;
             /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;
@@ -1813,7 +1818,7 @@ export interface components {
             delete_when?: components["schemas"]["Filter"] | null;
             /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
             delete_path?: string | null;
-            /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
+            /** @description Headers whose values have placeholders as in `body_template`. With a `secret`, they can also have `{{/signature/hex}}`, and likewise `base64`, `timed_hex`, `timestamp` and `standard`. The templates are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
             header_templates?: {
                 [key: string]: string;
             } | null;
@@ -1920,7 +1925,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description The key that signs requests (Standard Webhooks): `whsec_` and the base64 of 24 to 64 bytes. Only the response that sets it shows it. After a change, the old secret also signs for 24 hours. Default: requests are not signed. */
+            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 64 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
             secret?: string | null;
             /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;
@@ -1936,7 +1941,7 @@ export interface components {
             delete_when?: components["schemas"]["Filter"] | null;
             /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
             delete_path?: string | null;
-            /** @description Headers whose values have placeholders as in `body_template`. They are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
+            /** @description Headers whose values have placeholders as in `body_template`. With a `secret`, they can also have `{{/signature/hex}}`, and likewise `base64`, `timed_hex`, `timestamp` and `standard`. The templates are not secret. A name cannot be in `headers` too, or be `authorization`, `cookie`, `content-type` or `user-agent`. */
             header_templates?: {
                 [key: string]: string;
             } | null;
@@ -2861,6 +2866,18 @@ export interface components {
                 /** @description Present if the message waits behind a replay. */
                 behind_replay?: boolean;
                 /**
+                 * @description What has discarded the message: a request for this message, a replay that discards, the disabling of the publisher, a cancel, or an option. `unknown`: the replay or the audit log's entry is no longer stored.
+                 * @enum {string}
+                 */
+                discard_cause?: "request" | "replay" | "disabled" | "cancelled" | "dead_letter_seconds" | "drop_oldest" | "unknown";
+                /** @description The name of the token that has discarded the message, or `anonymous`. */
+                discarded_by?: string | null;
+                /**
+                 * Format: int64
+                 * @description Id of the replay that has discarded the message.
+                 */
+                replay?: number | null;
+                /**
                  * Format: int64
                  * @description Id of the latest message with the same key.
                  */
@@ -3289,6 +3306,11 @@ export interface components {
              */
             outside_filter?: number;
             /**
+             * Format: date-time
+             * @description Only in the response that starts the replay: as in a dry run.
+             */
+            removed_before?: string | null;
+            /**
              * @description Only in the response that starts the replay: what it does to the publisher's order, as in a dry run.
              * @enum {string}
              */
@@ -3373,6 +3395,11 @@ export interface components {
              * @description How many of them the publisher's current filter excludes, or `collapse_seconds` skips.
              */
             outside_filter?: number;
+            /**
+             * Format: date-time
+             * @description The replay may be incomplete, because its range begins before this time, and messages from before it have been removed. null: none is missing, or the replay takes only messages that retention keeps, such as dead letters.
+             */
+            removed_before?: string | null;
             /**
              * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but the selectors can leave out later messages of a key, so old data can overwrite newer data. `ignored`: the publisher is a link, or the feature level is below 13, so that can happen too.
              * @enum {string}
