@@ -22,7 +22,7 @@ def customer(node):
 
 
 @pytest.mark.parametrize("unset", [{}, {"secret": None}, {"secret": ""}])
-def test_the_first_request_is_signed_with_the_secret_that_is_shown_once(node, customer, receiver, unset):
+def test_the_first_request_is_signed_with_a_secret_shown_once(node, customer, receiver, unset):
     node.publish("waiting")
     secret = customer.publisher(receiver.url, **unset)["secret"]
     assert re.fullmatch(GENERATED, secret)

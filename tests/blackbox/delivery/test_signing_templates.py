@@ -57,7 +57,8 @@ def random_secret(seed):
     if seed.random() < 0.3:
         return "whsec_" + base64.b64encode(seed.randbytes(seed.randint(24, 64))).decode()
     length = seed.choice([1, 23, 64, 65, 300])
-    return "text:" + seed.choice(["", "whsec_", "text:"]) + "".join(seed.choices('a0 é"\\=*', k=length))
+    start = seed.choice(["", "whsec_", "text:"])
+    return f"text:{start}" + "".join(seed.choices('a0 é"\\=*', k=length))
 
 
 @pytest.mark.sanitize
@@ -97,7 +98,8 @@ def test_a_senders_header_does_not_replace_a_signature(node, receiver):
     sent = {"x-hex": hmac.new(b"key", b"\xff\x00", "sha256").hexdigest(), "x-base64": "forged"}
     assert node.post("/in/orders", b"\xff\x00", sent).status < 300
     (request,) = receiver.wait_requests(1)
-    assert request.body == b"\xff\x00" and {len(request.headers.get_all(name)) for name in ALL} == {1}
+    assert request.body == b"\xff\x00"
+    assert {len(request.headers.get_all(name)) for name in ALL} == {1}
     assert_signed(request.headers, request.body, "text:old")
 
 
@@ -108,7 +110,8 @@ def test_no_reader_sees_a_signature(node, new_receiver):
     receiver = new_receiver(echo)
     node.topic()
     templates = {**ALL, "x-kind": "{{/payload/kind}}", "x-envelope": "{{}}"}
-    node.publisher(receiver.url, secret="text:old secret", header_templates=templates, max_attempts=1)
+    node.publisher(receiver.url, secret="text:old secret", header_templates=templates,
+                   max_attempts=1)
     node.publish({"kind": "visible"})
     node.wait_backlog(1)
     shown = node.get("/api/messages/1/request?publisher=1").json()["data"]["headers"]
@@ -151,9 +154,12 @@ def test_a_rotation_keeps_the_form_and_overlaps_only_in_the_standard_signature(n
     ({"header_templates": ALL}, "secret", "is required, because header_templates"),
     ({"secret": "text:"}, "secret", "text: and the key itself"),
     ({"secret": "bare"}, "secret", "text: and the key itself"),
-    ({"secret": SECRET, "header_templates": {"x": "{{/signature}}"}}, "header_templates", "timed_hex"),
-    ({"secret": SECRET, "header_templates": {"x": "{{/signature/sha1}}"}}, "header_templates", "timed_hex"),
-    ({"secret": SECRET, "path_template": "/{{/signature/hex}}"}, "path_template", "only header_templates"),
+    ({"secret": SECRET, "header_templates": {"x": "{{/signature}}"}},
+     "header_templates", "timed_hex"),
+    ({"secret": SECRET, "header_templates": {"x": "{{/signature/sha1}}"}},
+     "header_templates", "timed_hex"),
+    ({"secret": SECRET, "path_template": "/{{/signature/hex}}"},
+     "path_template", "only header_templates"),
     ({"secret": SECRET, "body_template": '["{{/signature/hex}}"]'}, "body_template", "envelope"),
 ])
 def test_a_signature_that_cannot_be_made_is_refused(shared, name, options, field, text):
@@ -187,16 +193,17 @@ def test_the_libraries_of_stripe_github_and_svix_accept_only_the_right_secret(no
             "svix-signature": "{{/signature/standard}}"}),
     }
     command = ["node", ROOT / "tests/blackbox/clients/makers.cjs", str(port), SECRET]
-    with subprocess.Popen(command, env={**os.environ, "NODE_PATH": MODULES}, stdout=subprocess.PIPE) as makers:
+    settings = {**os.environ, "NODE_PATH": MODULES}
+    with subprocess.Popen(command, env=settings, stdout=subprocess.PIPE) as makers:
         try:
             assert makers.stdout.readline() == b"ready\n"
             for scheme, (secret, templates) in schemes.items():
                 for is_right in (True, False):
                     topic = f"{scheme}-{is_right}"
                     node.topic(topic)
-                    made = node.publisher(f"http://127.0.0.1:{port}/{scheme}", topic, max_attempts=1,
+                    made = node.publisher(f"http://127.0.0.1:{port}/{scheme}", topic,
                                           secret=secret if is_right else "text:wrong",
-                                          header_templates=templates)
+                                          header_templates=templates, max_attempts=1)
                     node.publish({"zen": "é", "total": 9.9}, topic)
                     node.wait_backlog(made["id"])
                     state = node.publisher_state(made["id"])

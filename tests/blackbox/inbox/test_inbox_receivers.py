@@ -118,8 +118,9 @@ def test_nothing_is_signed_for_customers_tests_or_what_a_link_brings(node, share
     assert post(shared, name, b"linked", kind="standard").status == 200
     assert post(node, name, b"direct", kind="standard").status == 200
     requests = receiver.wait_requests(9)
-    with_signature = [each for each in requests if "webhook-signature" in each.headers and verify(each, SECRET)]
-    assert [(each.path, each.body) for each in with_signature] == [("/hook/own", b"direct")]
+    with_signature = [each for each in requests if "webhook-signature" in each.headers]
+    by_inbox = [each for each in with_signature if verify(each, SECRET)]
+    assert [(each.path, each.body) for each in by_inbox] == [("/hook/own", b"direct")]
 
 
 def test_nothing_is_signed_that_the_senders_signature_did_not_cover(node, name, receiver):

@@ -4,6 +4,7 @@ from node import wait_next_millisecond, wait_until
 from receiver import fail
 from steps.access import command, holder, limited, new_token
 from steps.cli import good, run_at
+from steps.delivery import publish
 from steps.messages import cancelled, discard, erase, replay, schedule, wait_done
 from steps.storage import backup, restore
 
@@ -54,7 +55,7 @@ def test_published_counts_a_scheduled_message_when_it_is_due_or_cancelled(node):
     assert topic(node)["published"] == 0
     cancelled(node)
     assert topic(node)["published"] == 1
-    assert node.post("/api/messages", {"topic": "orders", "payload": 1, "schedule_at": "2001-01-01"}).status == 201
+    publish(node, "a", schedule_at="2001-01-01")
     wait_until(lambda: topic(node)["published"] == 2, "it is due")
 
 
@@ -93,7 +94,8 @@ def test_a_replay_says_that_its_range_begins_before_the_oldest_message(node, rec
     assert removed_before(node, node.publisher(receiver.url + "/new", from_now=True)["id"]) is None
     warning = f"messages from before {oldest['received_at']} have been removed"
     assert warning in run_at(node, "replay", "start", "1", "--dry-run").stderr
-    assert warning in run_at(node, "replay", "start", "--host", node.publisher_state(1)["host"], "--dry-run").stderr
+    host = node.publisher_state(1)["host"]
+    assert warning in run_at(node, "replay", "start", "--host", host, "--dry-run").stderr
     assert warning in run_at(node, "replay", "start", "1").stderr
 
 
@@ -148,7 +150,8 @@ def test_explain_names_who_has_discarded_each_delivery(node, seed):
             wait_done(node, job)
             wanted[message, publisher] = ("replay", name, job["id"])
     assert {each: cause(node, *each) for each in deliveries} == wanted
-    assert f'by the user "{wanted[1, 1][1]}"' in " ".join(good(command(node, "explain", "1", "-p", "1")).split())
+    told = " ".join(good(command(node, "explain", "1", "-p", "1")).split())
+    assert f'by the user "{wanted[1, 1][1]}"' in told
 
 
 def test_explain_names_the_disabling_of_an_endpoint(new_node, new_receiver):
@@ -191,4 +194,5 @@ def test_a_customer_learns_nothing_about_the_ids_of_other_topics(node):
     node.token = new_token(node, "boss", "admin")
     customer = limited(node, "acme")
     for each in (1, 40, 41, made[0]["public_id"], made[-1]["public_id"]):
-        assert customer.get(f"/api/messages/{each}").json()["detail"] == f"message {each}: not found"
+        answer = customer.get(f"/api/messages/{each}")
+        assert answer.json()["detail"] == f"message {each}: not found"
