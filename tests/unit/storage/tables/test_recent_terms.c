@@ -19,7 +19,7 @@ static void *add_all(void *argument)
     for (uint64_t id = FIRST_ID; id <= LAST_ID; id++) {
         struct term_entry entries[TERMS];
         for (uint64_t i = 0; i < TERMS; i++)
-            entries[i] = (struct term_entry){TOPIC, (uint32_t)((id + i) % HASHES), id};
+            entries[i] = (struct term_entry){TOPIC, (uint32_t)((id + i) % HASHES), id, false};
         recent_terms_add(&world->recent, id, entries, TERMS);
         atomic_store(&world->last_id, id);
     }
