@@ -24,6 +24,7 @@ from backlog import PAYLOAD_BYTES, TOOLS, FastReceiver, add_publisher, add_topic
 from compare import format_ratio
 from job_latency import bench_latency
 from job_writes import BATCH, add_keys, bench_writes, keys_flag, programs
+from large import memory_group, restart
 from nodes import MEMBERS, TOPIC, Cluster, Node, free_port
 
 PARTS = ("rates", "secret", "jetstream", "keys", "writes", "latency", "expiry")
@@ -34,7 +35,9 @@ TURN_SECONDS = 5
 SEARCH_GAP_SECONDS = 0.05
 GATHERED_MESSAGES = 20_000  # Fewer may wait for the search index until the node is idle.
 WINDOW_SECONDS = 600  # The shortest that a node accepts.
-EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}", "--retention=60")
+EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}", f"--retention={WINDOW_SECONDS}")
+ELECTION_SECONDS = 2
+CYCLE_MESSAGES = 2**20  # The search index merges its parts once for so many.
 DELIVERED_TOPIC = "delivered"
 SECRET = "whsec_" + base64.b64encode(bytes(32)).decode()
 
@@ -236,50 +239,89 @@ def bench_jetstream(arguments: argparse.Namespace) -> None:
 
 def bench_keys(arguments: argparse.Namespace) -> None:
     with (
+        memory_group(f"postoffice-bench-{os.getpid()}") as group,
         prepared(arguments, arguments.binary, arguments.keys, 1) as many,
         prepared(arguments, arguments.binary, USUAL_KEYS, 1) as few,
     ):
         sides = [partial(measure, cluster, WHOLE_JOB) for cluster in (many, few)]
         print_head("the whole job on one node", f"{USUAL_KEYS:,} keys")
         print_row(f"beside {arguments.keys:,} keys", take_turns(arguments.seconds, sides))
-        print(f"\nIts heap is {many.leader.anonymous_mib():.0f} MiB.")
+        heap = many.leader.anonymous_mib()
+        seconds = restart(many, [group])
+        print_row("the same in 512 MiB, from a cold start", take_turns(arguments.seconds, sides))
+        print(f"\nIts heap is {heap:.0f} MiB. The start takes {seconds:.1f} s.")
+        print(f"The heap is then {many.leader.anonymous_mib():.0f} MiB.")
 
 
-def run_steadily(cluster: Cluster, load: Load) -> Figures:
-    """The pause after this turn counts, because old messages are removed in it too."""
-    before, began = last_id(cluster), time.monotonic()
-    figures = measure(cluster, load, GATHERED_MESSAGES)
-    return figures._replace(rate=(last_id(cluster) - before) / (time.monotonic() - began))
+def run_cycle(cluster: Cluster, load: Load) -> Figures:
+    """The pauses between the turns count, because old messages are removed in them too."""
+    first, cpu, began = last_id(cluster), cluster.cpu_seconds(), time.monotonic()
+    turns = []
+    while last_id(cluster) < first + CYCLE_MESSAGES:
+        turns.append(measure(cluster, load, GATHERED_MESSAGES))
+    messages = last_id(cluster) - first
+    return Figures(
+        messages / (time.monotonic() - began),
+        (cluster.cpu_seconds() - cpu) / messages * 1e6,
+        statistics.median(turn.p99_ms for turn in turns),
+        statistics.median(turn.loop_us for turn in turns),
+    )
 
 
-def run_aged(arguments: argparse.Namespace, binary: Path, load: Load) -> list[Figures]:
-    """Measures once the first keys may expire. A young cluster has no index to merge yet."""
+def restart_at(cluster: Cluster, wall_time: float) -> None:
+    """Restarts the nodes, whose clocks then go on from this time."""
+    shift = build(cluster.leader.place, "clock_shift", "-shared", "-fPIC")
+    for node in cluster.nodes:
+        node.terminate()
+    for node in cluster.nodes:
+        node.process.wait()
+        node.connection.close()
+    seconds = round(wall_time - time.time())
+    for node in cluster.nodes:
+        node.prefix = ("env", f"LD_PRELOAD={shift}", f"CLOCK_SHIFT_SECONDS={seconds}")
+        node.ending = False
+        node.start_again()
+    for node in cluster.nodes:
+        node.wait_probe("/readyz")
+    cluster.leader = cluster.find_leader()
+
+
+def count_kept(cluster: Cluster, load: Load) -> tuple[int, int, float]:
+    """Returns the last id, and the numbers of messages and keys."""
+    messages = cluster.leader.get(f"/api/topics/{load.topic}")["data"]["messages"]
+    return last_id(cluster), messages, cluster.metric("postoffice_idempotency_keys")
+
+
+def run_fresh_and_lasting(
+    arguments: argparse.Namespace, binary: Path, load: Load
+) -> tuple[Figures, Figures]:
+    """A restart skips the time until the first cycle's messages and keys begin to expire. They
+    then go at the pace at which they came."""
     with prepared(arguments, binary, BATCH) as cluster:
-        ripe = time.monotonic() + WINDOW_SECONDS + TURN_SECONDS
-        while time.monotonic() < ripe:
-            run_steadily(cluster, load)
-        (found,) = take_turns(arguments.seconds, [partial(run_steadily, cluster, load)])
-        kept = cluster.leader.get(f"/api/topics/{load.topic}")["data"]["messages"]
-        keys, total = cluster.metric("postoffice_idempotency_keys"), last_id(cluster)
-    print(f"bench: of {total:,} messages, {kept:,} and {keys:,.0f} keys are left", file=sys.stderr)
-    return found
+        began = time.time()
+        fresh = run_cycle(cluster, load)
+        if time.time() > began + WINDOW_SECONDS:
+            sys.exit("bench: the machine is too slow: messages have expired in the fresh cycle")
+        before = count_kept(cluster, load)
+        restart_at(cluster, began + WINDOW_SECONDS - ELECTION_SECONDS)
+        lasting = run_cycle(cluster, load)
+        after = count_kept(cluster, load)
+    count, messages, keys = (b - a for a, b in zip(before, after, strict=True))
+    removed = f"{1 - messages / count:.2f} messages and {1 - keys / count:.2f} keys"
+    print(f"bench: {removed} were removed for each new message", file=sys.stderr)
+    return fresh, lasting
 
 
 def bench_expiry(arguments: argparse.Namespace) -> None:
     """Messages expire in pauses too, so the clusters run one after the other."""
-    rows = {}
-    for name, load, expiry in (
-        ("nothing expires", WHOLE_JOB, ()),
-        ("messages and keys expire as fast as they come", WHOLE_JOB, EXPIRING),
-        (FILTERED.name, FILTERED, EXPIRING),
-    ):
-        flags = [*arguments.flags, *expiry, "--max-idempotency-keys=100000000"]
-        changed = argparse.Namespace(**{**vars(arguments), "flags": flags})
-        rows[name] = [run_aged(changed, binary, load) for binary in programs(arguments)]
-    against = "the other" if arguments.against else "the first row"
+    changed = argparse.Namespace(**{**vars(arguments), "flags": [*arguments.flags, *EXPIRING]})
+    against = "the other" if arguments.against else "the fresh row"
     print_head("the whole job without a rest", against)
-    for name, sides in rows.items():
-        print_row(name, sides if arguments.against else sides + rows["nothing expires"])
+    for name, load in (("one publisher", WHOLE_JOB), ("five with filters", FILTERED)):
+        runs = [run_fresh_and_lasting(changed, binary, load) for binary in programs(arguments)]
+        for state, title in enumerate(("fresh", "lasting")):
+            base = runs[1][state] if arguments.against else runs[0][0]
+            print_row(f"{name}, {title}", [[runs[0][state]], [base]])
 
 
 def bench(arguments: argparse.Namespace) -> None:
