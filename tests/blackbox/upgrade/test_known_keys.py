@@ -20,8 +20,8 @@ pytestmark = pytest.mark.on_disk
 LAST = VERSIONS[-1]
 ROUNDS = 10
 SAMPLE = 3000
-# The journal is written for about 4,000 keys. The last release begins to fill the buckets at 33,000,
-# and this one at 500,000.
+# The journal is written for about 4,000 keys. The last release begins to fill the buckets at
+# 33,000, and this one at 500,000.
 IN_JOURNAL, IN_OLD_BUCKETS, IN_BUCKETS = 5000, 40_000, 600_000
 
 
