@@ -111,21 +111,10 @@ static int find_replay(struct view *view, struct explain *explain, uint32_t id, 
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* A quota removes what it discards, unless another publisher is just sending that. */
-static int find_setting(struct view *view, struct explain *explain, struct arena *arena,
-                        struct error *error)
+static bool has_expired(const struct explain *explain)
 {
-    const struct publisher *publisher = &explain->publisher.publisher;
-    uint64_t dead_ms = publisher->options.dead_letter_seconds * UINT64_C(1000);
-    struct topic topic;
-    if (dead_ms != 0 && explain->message.received_ms + dead_ms <= explain->delivery.since_ms) {
-        explain->discard.cause = DISCARD_BY_AGE;
-        return 0;
-    }
-    int rc = query_topic(view, publisher->topic_id, arena, &topic, error);
-    if (rc == 0 && topic.options.when_full == WHEN_FULL_DROP_OLDEST)
-        explain->discard.cause = DISCARD_BY_QUOTA;
-    return rc;
+    uint64_t dead_ms = explain->publisher.publisher.options.dead_letter_seconds * UINT64_C(1000);
+    return dead_ms != 0 && explain->message.received_ms + dead_ms <= explain->delivery.since_ms;
 }
 
 int query_discard(struct view *view, struct explain *explain, struct arena *arena,
@@ -146,5 +135,7 @@ int query_discard(struct view *view, struct explain *explain, struct arena *aren
         return rc == ERR_NOT_FOUND ? 0 : rc;
     if (row.outranks != 0)
         return find_replay(view, explain, row.outranks, arena, error);
-    return is_recorded ? find_setting(view, explain, arena, error) : 0;
+    if (is_recorded && has_expired(explain))
+        explain->discard.cause = DISCARD_BY_AGE;
+    return 0;
 }

@@ -5,9 +5,10 @@
  *     a request for one message   the audit log's row of that message and time
  *     a replay that discards      the replay `outranks`, if it ran at that time
  *     the publisher's disabling   such a replay with `during_pause_ms`
- *     a setting                   no row, although the audit log reaches back to that time
+ *     dead_letter_seconds         no row, although the audit log reaches back to that time
  *
- * Old replays and audit rows are removed, and the cause is then unknown.
+ * Old replays and audit rows are removed, and the cause is then unknown. A quota and an erasure
+ * remove the message that they discard.
  * Thread: the view's. */
 #ifndef POSTOFFICE_STORAGE_QUERY_QUERY_DISCARD_H
 #define POSTOFFICE_STORAGE_QUERY_QUERY_DISCARD_H

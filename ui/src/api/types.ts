@@ -2866,10 +2866,10 @@ export interface components {
                 /** @description Present if the message waits behind a replay. */
                 behind_replay?: boolean;
                 /**
-                 * @description What has discarded the message: a request for this message, a replay that discards, the disabling of the publisher, a cancel, or an option. `unknown`: the replay or the audit log's entry is no longer stored.
+                 * @description What has discarded the message: a request for this message, a replay that discards, the disabling of the publisher, a cancel, or the option `dead_letter_seconds`. `unknown`: the replay or the audit log's entry is no longer stored.
                  * @enum {string}
                  */
-                discard_cause?: "request" | "replay" | "disabled" | "cancelled" | "dead_letter_seconds" | "drop_oldest" | "unknown";
+                discard_cause?: "request" | "replay" | "disabled" | "cancelled" | "dead_letter_seconds" | "unknown";
                 /** @description The name of the token that has discarded the message, or `anonymous`. */
                 discarded_by?: string | null;
                 /**
