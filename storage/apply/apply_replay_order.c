@@ -119,6 +119,17 @@ int replay_take_place(struct store *store, const struct publisher_state *publish
     return rc;
 }
 
+int replay_restore_key(struct store *store, const struct publisher_state *publisher,
+                       uint64_t position, struct delivery_row *row, struct error *error)
+{
+    if (store->level < FEATURE_LEVEL_ORDERED_REPLAY || row->state != DELIVERY_AMBIGUOUS ||
+        !row->ordered || row->key != 0 || row->replay_id == 0)
+        return 0;
+    if (publisher->ordering == ORDERING_KEY)
+        store->reordered_id = publisher->id;
+    return key_at(store, publisher->topic_id, position, &row->key, error);
+}
+
 /* ---- Discarded messages ---- */
 
 int replay_pass_discarded(struct store *store, struct publisher_state *publisher, uint64_t upto,

@@ -37,6 +37,10 @@ void replay_extend(const struct store *store, const struct publisher_state *publ
 int replay_take_place(struct store *store, const struct publisher_state *publisher,
                       const struct replay *job, uint64_t position, struct delivery_row *row,
                       struct error *error);
+/* Gives a row of a strict replay its message's key if it is about to become ambiguous. It then still
+ * blocks that key after a change to ORDERING_KEY. */
+int replay_restore_key(struct store *store, const struct publisher_state *publisher,
+                       uint64_t position, struct delivery_row *row, struct error *error);
 /* Moves the publisher's cursor over discarded messages up to this position, as a grant would. A
  * replay can then queue them like any others, so that a cancel stops them. */
 int replay_pass_discarded(struct store *store, struct publisher_state *publisher, uint64_t upto,

@@ -4,6 +4,7 @@
 
 #include "base/bounds.h"
 #include "storage/model/feature_level.h"
+#include "storage/query/view.h"
 #include "storage/repair/repair.h"
 
 static const int same[] = {0, 0, 0};
@@ -68,8 +69,10 @@ static void test_dead_letters_beyond_every_search_take_turns(void **state)
     struct story story;
     (void)state;
     begin(&story, ORDERING_KEY);
+    story.options.collapse_seconds = 1; /* That puts all messages into the index of keys. */
+    assert_int_equal(story_update(&story, 1000, false), 0);
     for (uint64_t position = 1; position <= dead[2]; position++) {
-        settle(&story, position, DELIVERY_RETRYING); /* That puts it into the index of keys. */
+        settle(&story, position, DELIVERY_RETRYING);
         assert_int_equal(story_intent(&story, 1500, position), 1);
         story_outcome(&story, 1500, position,
                       position % GAP == 1 ? DELIVERY_DEAD : DELIVERY_DELIVERED);
@@ -81,6 +84,29 @@ static void test_dead_letters_beyond_every_search_take_turns(void **state)
         attempt(&story, dead[i], DELIVERY_DELIVERED);
     }
     assert_int_equal(story_publisher(&story).counts.backlog, 0);
+    story_end(&story);
+}
+
+/* Each row of that index would dirty a page. */
+static void test_a_long_replay_adds_two_rows_to_the_index_of_keys(void **state)
+{
+    enum { COUNT = 50 };
+    uint64_t positions[COUNT];
+    uint64_t rows;
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_KEY);
+    for (uint64_t i = 0; i < COUNT; i++) {
+        positions[i] = i + 1;
+        settle(&story, i + 1, DELIVERY_DELIVERED);
+    }
+    start(&story, COUNT);
+    step(&story, COUNT, positions, COUNT);
+    for (uint64_t i = 0; i < COUNT; i++)
+        attempt(&story, i + 1, DELIVERY_DELIVERED);
+    assert_int_equal(
+        record_count(&story_look(&story)->transaction, DATABASE_KEY_INDEX, &rows, NULL), 0);
+    assert_int_equal(rows, 2);
     story_end(&story);
 }
 
@@ -99,6 +125,23 @@ static void test_a_message_that_was_discarded_while_parked_passes_no_other(void 
     assert_int_equal(due(&story), 0);
     assert_int_equal(story_publisher(&story).counts.parked, 2);
     assert_int_equal(story_unpark(&story, 0, 2, 2, 1, 2), 0);
+    story_end(&story);
+}
+
+static void test_an_ambiguous_message_of_a_strict_replay_blocks_its_key_later(void **state)
+{
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_STRICT);
+    settle(&story, 1, DELIVERY_DELIVERED);
+    start(&story, 1);
+    step(&story, 1, &(uint64_t){1}, 1);
+    attempt(&story, 1, DELIVERY_AMBIGUOUS);
+    story.options.ordering = ORDERING_KEY;
+    story.options.on_poison = POISON_BLOCK;
+    assert_int_equal(story_update(&story, 4000, false), 0);
+    story_publish(&story, same, 1);
+    assert_int_equal(story_explain(&story, 2, 5000).blocking_position, 1);
     story_end(&story);
 }
 
@@ -160,7 +203,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dead_letters_beyond_every_search_take_turns),
+        cmocka_unit_test(test_a_long_replay_adds_two_rows_to_the_index_of_keys),
         cmocka_unit_test(test_a_message_that_was_discarded_while_parked_passes_no_other),
+        cmocka_unit_test(test_an_ambiguous_message_of_a_strict_replay_blocks_its_key_later),
         cmocka_unit_test(test_an_empty_step_ends_the_hold_and_takes_it_again),
         cmocka_unit_test(test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost),
     };
