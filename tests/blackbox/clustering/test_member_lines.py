@@ -190,7 +190,7 @@ def test_a_forwarded_request_ends_with_its_node(network, wired):
 @slow
 @pytest.mark.parametrize("network", ["cubic"], indirect=True)
 def test_a_forwarded_request_may_take_more_than_a_minute(network, wired):
-    """With BBR it often starves the follower's other connections (docs/edge-cases.md)."""
+    """With BBR it often starves the follower's other connections (docs/troubleshooting.md)."""
     follower = wired.followers()[0]
     network.slow(wired.id_of(follower), "100kbit")
     answer = follower.post("/api/messages", message(900_000), connection=follower.connect(300))

@@ -7,6 +7,7 @@ import subprocess
 import time
 
 import pytest
+import yaml
 
 from node import ROOT, run_program, wait_until
 from receiver import fail
@@ -181,8 +182,9 @@ def test_alert_rules():
     cases = "".join(each.read_text() for each in RULE_TESTS)
     tested = set(re.findall(r"alertname: (\w+)", cases))
     assert told == tested
-    documented = (ROOT / "docs" / "monitoring.md").read_text()
-    assert [name for name in told if name not in documented] == []
+    for group in yaml.safe_load(RULES.read_text())["groups"]:
+        for rule in group["rules"]:
+            assert rule["annotations"]["description"], rule["alert"]
 
 
 def expressions(found):
@@ -198,7 +200,7 @@ def expressions(found):
             yield from expressions(inner)
 
 
-def test_the_copies_of_the_rules_and_the_manuals_tables_are_up_to_date():
+def test_the_copies_of_the_rules_are_up_to_date():
     subprocess.run([ROOT / "scripts/alert-rules", "--check"], check=True)
 
 
