@@ -3,6 +3,7 @@
 #include "http/routes/resources.h"
 
 #include "base/bounds.h"
+#include "base/slice_parse.h"
 
 /* ---- Snapshots ---- */
 
@@ -91,6 +92,19 @@ static void write_snapshot(struct json_writer *json, const char *name, enum audi
 
 /* ---- The list ---- */
 
+static void write_changed(struct json_writer *json, struct slice names)
+{
+    json_write_name(json, "changed");
+    if (names.length == 0) {
+        json_write_null(json);
+        return;
+    }
+    json_write_begin(json, '[');
+    while (names.length > 0)
+        json_write_text(json, slice_trim(slice_take_until(&names, ',')));
+    json_write_end(json, ']');
+}
+
 static void write_entry(struct json_writer *json, const struct audit_entry *entry)
 {
     char subject[AUDIT_SUBJECT_SIZE];
@@ -102,6 +116,7 @@ static void write_entry(struct json_writer *json, const struct audit_entry *entr
     json_member_string(json, "action", audit_action_text(row->action));
     json_member_text(json, "subject", audit_subject(row, subject));
     json_member_text_or_null(json, "request_id", row->request_id);
+    write_changed(json, row->changed);
     write_snapshot(json, "before", row->action, &entry->before);
     write_snapshot(json, "after", row->action, &entry->after);
     json_write_end(json, '}');
@@ -120,7 +135,7 @@ static void on_list(struct request *request, const struct backend_result *result
 static bool is_action(struct slice text)
 {
     for (int i = 1; i <= AUDIT_ACTION_LAST; i++)
-        if (slice_is(text, audit_action_text((enum audit_action)i)))
+        if (audit_action_is((enum audit_action)i, text))
             return true;
     return false;
 }
@@ -134,7 +149,8 @@ void audit_list(struct request *request)
     query_string_get(&request->query, "who", &query.who);
     query_string_get(&request->query, "subject", &query.subject);
     if (query_string_get(&request->query, "action", &query.action) && !is_action(query.action))
-        problem_parameter(&problem, "action", PROBLEM_INVALID);
+        problem_parameter(&problem, "action",
+                          "is invalid: an action such as publisher.pause or pause is expected");
     query_string_page(&request->query, 'a', UINT64_MAX, &query.before, &query.limit, &problem);
     if (!request_failed(request, &problem))
         backend->audit_list(backend->context, request_wait(request, on_list), request->consistency,

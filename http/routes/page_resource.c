@@ -137,14 +137,24 @@ static const char policy[] =
     "connect-src 'self'; form-action 'self'; base-uri 'self'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'; trusted-types 'none'";
 
-void page_get(struct request *request)
+static void send_page(struct request *request, int status)
 {
     write_page(request);
     request_header(request, "content-security-policy", slice_text(policy));
     request_header(request, "referrer-policy", slice_text("same-origin"));
     request_header(request, "x-content-type-options", slice_text("nosniff"));
     request_header(request, "cache-control", slice_text("no-cache"));
-    request_send(request, 200, "text/html; charset=utf-8");
+    request_send(request, status, "text/html; charset=utf-8");
+}
+
+void page_get(struct request *request)
+{
+    send_page(request, 200);
+}
+
+void page_not_found(struct request *request)
+{
+    send_page(request, 404);
 }
 
 /* A page names the version of script and style that its node has. During an upgrade a load balancer

@@ -11,7 +11,7 @@ static struct slice detail_of(enum trouble_kind kind, const struct publisher_vie
                               const struct diagnosis *diagnosis)
 {
     if (kind == TROUBLE_DEAD_LETTERS)
-        return view->counts.last_error.response;
+        return view->counts.dead_error.response;
     return diagnosis->cause == CAUSE_PAUSED && pause_cause(&view->publisher) == PAUSE_GONE
                ? view->publisher.pause_reason
                : diagnosis->detail;

@@ -140,22 +140,14 @@ struct inbox_identity inbox_identity_of(const struct inbox_options *inbox,
                                    .signed_time = inbox_signed_time(&scheme, request)};
 }
 
-static bool fits(struct slice pattern, struct slice name)
-{
-    if (pattern.length > 0 && pattern.data[pattern.length - 1] == '*' &&
-        name.length >= pattern.length - 1)
-        name.length = --pattern.length;
-    return slice_equal_ignoring_case(pattern, name);
-}
-
 bool inbox_is_senders_header(const struct inbox_options *inbox, struct slice name)
 {
     const struct slice *own = schemes[inbox->kind].own_headers;
     if (inbox->kind == INBOX_HMAC)
-        return fits(inbox->auth_header, name) || fits(inbox->id, name) ||
-               fits(inbox->hmac_time, name);
+        return inbox_header_fits(inbox->auth_header, name) || inbox_header_fits(inbox->id, name) ||
+               inbox_header_fits(inbox->hmac_time, name);
     for (size_t i = 0; i < INBOX_OWN_HEADERS && own[i].length > 0; i++)
-        if (fits(own[i], name))
+        if (inbox_header_fits(own[i], name))
             return true;
     return false;
 }
@@ -165,6 +157,6 @@ bool inbox_keeps_header(const struct inbox_options *inbox, struct slice name)
     struct slice list = inbox->headers, pattern;
     bool kept = inbox_is_senders_header(inbox, name);
     while (!kept && text_list_next(&list, &pattern) == 0)
-        kept = fits(pattern, name);
+        kept = inbox_header_fits(pattern, name);
     return kept && !header_is_credential(name) && !slice_take_prefix(&name, ORIGINAL_QUERY);
 }

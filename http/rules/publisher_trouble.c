@@ -49,11 +49,14 @@ static struct symptom symptom_of(const struct publisher_view *view, enum cause c
     case CAUSE_UNDECIDED:
     case CAUSE_AMBIGUOUS:
         return (struct symptom){"outcome unknown", "Some requests may not have arrived at ", "", 0};
+    case CAUSE_DEAD:
+        return view->counts.dead_error.class != ATTEMPT_OK
+                   ? symptom_of_failure(&view->counts.dead_error)
+                   : (struct symptom){"has failed", "Deliveries to ", " have failed", 0};
     case CAUSE_BLOCKED:
     case CAUSE_FAILING:
     case CAUSE_REJECTED:
     case CAUSE_RETRYING:
-    case CAUSE_DEAD:
         return view->counts.last_error_ms != 0 ? symptom_of_failure(&view->counts.last_error)
                                                : behind;
     default:

@@ -3,6 +3,8 @@
 #ifndef POSTOFFICE_HTTP_RELOAD_FAULTS_H
 #define POSTOFFICE_HTTP_RELOAD_FAULTS_H
 
+#include "base/error.h"
+
 #include <stdint.h>
 
 /* The files that a node reloads. Files that are read together count as one. Members send each other
@@ -31,6 +33,7 @@ extern const struct reloaded_traits reloaded_traits[RELOADED_FILES];
 struct reload_faults {
     /* The time since which each file has been refused, by clock_ms(); 0: it is not refused. */
     uint64_t refused_ms[RELOADED_FILES];
+    struct error causes[RELOADED_FILES]; /* Why each was last refused. */
     uint32_t detached; /* The mask of the files for which file_is_detached() holds. */
 };
 

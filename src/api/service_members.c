@@ -1,5 +1,6 @@
 /* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded in
- * the log with its author, and then carried out. */
+ * the log with its author, and then carried out. Only an addition is recorded afterwards, because
+ * the node's id is not known before. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -14,7 +15,15 @@ struct member_change {
     enum command_type type;
     uint32_t node_id; /* The member's id; 0: any member, or not known yet. */
     char address[MEMBER_ADDRESS_SIZE];
+    struct author author;
+    struct arena kept; /* The author's texts. */
 };
+
+static void free_change(struct member_change *change)
+{
+    arena_close(&change->kept);
+    free(change);
+}
 
 /* ---- Answers ---- */
 
@@ -23,7 +32,7 @@ static void answer(struct member_change *change, int code, const char *field, co
     struct backend_result result = {
         .ticket = change->ticket, .code = code, .field = field, .detail = detail};
     service_answer(change->service, &result);
-    free(change);
+    free_change(change);
 }
 
 /* Answers in a later turn, for callers whose operation has not returned yet. The texts must be
@@ -31,7 +40,7 @@ static void answer(struct member_change *change, int code, const char *field, co
 static void refuse(struct member_change *change, int code, const char *field, const char *detail)
 {
     service_refuse(change->service, change->ticket, code, field, detail);
-    free(change);
+    free_change(change);
 }
 
 static struct member_change *new_change(struct service *service, uint64_t ticket, uint32_t node_id)
@@ -40,19 +49,20 @@ static struct member_change *new_change(struct service *service, uint64_t ticket
     change->service = service;
     change->ticket = ticket;
     change->node_id = node_id;
+    change->author = service_author_keep(service, &change->kept);
     return change;
 }
 
-/* Looks for a member by its address, or by its id if the address is NULL. */
-static bool is_member(const struct service *service, uint32_t node_id, const char *address)
+/* Looks for a member by its address, or by its id if the address is NULL. Returns its id, or 0. */
+static uint32_t find_member(const struct service *service, uint32_t node_id, const char *address)
 {
     struct cluster_member members[PEERS_MAX];
     unsigned count = cluster_members(service->parts.cluster, members, PEERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (address == NULL ? members[i].node_id == node_id
                             : strcmp(members[i].address, address) == 0)
-            return true;
-    return false;
+            return members[i].node_id;
+    return 0;
 }
 
 /* ---- Leadership ---- */
@@ -142,10 +152,12 @@ static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index
     (void)ticket;
     (void)index;
     (void)result;
+    if (change->type == COMMAND_MEMBER_ADD) {
+        answer(change, 0, NULL, NULL); /* It is a member, even if the entry was lost. */
+        return;
+    }
     if (code == 0 && change->type == COMMAND_TRANSFER)
         code = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
-    else if (code == 0 && change->type == COMMAND_MEMBER_ADD)
-        code = cluster_add_member(parts->cluster, change->address, on_changed, change);
     else if (code == 0)
         code = cluster_remove_member(parts->cluster, change->node_id, on_changed, change);
     if (code != 0 && change->type == COMMAND_TRANSFER)
@@ -154,16 +166,25 @@ static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index
         answer(change, code, NULL, NULL);
 }
 
-/* Records the change and its author in the log. This comes before the change itself,
- * because the log accepts no entries once a transfer has begun. */
+/* Records the change and its author in the log. The log accepts no entries once a transfer has
+ * begun. */
 static void record(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
 {
     struct proposer *proposer = change->service->parts.proposer;
     const struct command_transfer command = {.from = from, .to = to};
     change->type = type;
     command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(), &command);
-    proposer_sign(proposer, &change->service->author);
+    proposer_sign(proposer, &change->author);
     proposer_end(proposer, on_recorded, change, change->ticket);
+}
+
+static void on_added(void *context, const struct error *error)
+{
+    struct member_change *change = context;
+    if (error->code == 0 && service_change_check(change->service) == 0)
+        record(change, COMMAND_MEMBER_ADD, 0, find_member(change->service, 0, change->address));
+    else
+        on_changed(change, error);
 }
 
 void service_transfer(void *context, uint64_t ticket, uint32_t to)
@@ -184,7 +205,7 @@ void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
     struct service *service = context;
     struct member_change *change = new_change(service, ticket, node_id);
     int rc = service_change_check(service);
-    if (rc == 0 && !is_member(service, node_id, NULL))
+    if (rc == 0 && find_member(service, node_id, NULL) == 0)
         rc = ERR_NOT_FOUND;
     if (rc != 0)
         refuse(change, rc, NULL, NULL);
@@ -203,10 +224,11 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct
     int rc = service_change_check(service);
     if (rc != 0)
         refuse(change, rc, NULL, NULL);
-    else if (is_member(service, 0, change->address))
+    else if (find_member(service, 0, change->address) != 0)
         refuse(change, ERR_EXISTS, "raft", NULL);
-    else if (is_member(service, node_id, NULL))
+    else if (find_member(service, node_id, NULL) != 0)
         refuse(change, ERR_EXISTS, "id", NULL);
-    else
-        record(change, COMMAND_MEMBER_ADD, 0, node_id);
+    else if ((rc = cluster_add_member(service->parts.cluster, change->address, on_added, change)) !=
+             0)
+        refuse(change, rc, NULL, NULL);
 }

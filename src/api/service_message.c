@@ -163,6 +163,7 @@ static struct message_query search_of(const struct backend_search *search, uint3
         .terms = terms,
         .term_count = search->term_count,
         .text = arena_copy(arena, search->text),
+        .event_type = arena_copy(arena, search->event_type),
         .site = arena_copy(arena, search->site),
         .origin_space = search->origin_space,
         .origin_id = search->origin_id,

@@ -24,6 +24,11 @@ static void add(struct survey *survey, uint32_t node_id, enum reloaded_file file
                                 : "Correct the file or its owner before the node restarts. The "
                                   "node's log has the cause.";
     entry->remedy = entry->advice;
+    /* Other members report only which files they cannot reload. */
+    const struct service_parts *parts = &survey->service->parts;
+    if (node_id == parts->node_id && !is_detached)
+        entry->detail =
+            arena_copy(survey->list->arena, slice_text(parts->reload_faults->causes[file].text));
 }
 
 void survey_check_files(struct survey *survey, const struct backend_member *member)

@@ -1,6 +1,7 @@
 #include "audit.h"
 
 #include "base/error.h"
+#include "base/slice_parse.h"
 #include "command.h"
 
 #include <inttypes.h>
@@ -20,6 +21,14 @@ static const struct {
 const char *audit_action_text(enum audit_action action)
 {
     return actions[action].text;
+}
+
+bool audit_action_is(enum audit_action action, struct slice text)
+{
+    struct slice verb = slice_text(actions[action].text);
+    struct slice noun = slice_take_until(&verb, '.');
+    return slice_is(text, actions[action].text) || slice_equal(text, noun) ||
+           slice_equal(text, verb);
 }
 
 enum audit_kind audit_kind_of(enum audit_action action)
@@ -54,6 +63,8 @@ static void audit_row_serialize(struct serializer *s, struct audit_row *row)
     serialize_string(s, &row->request_id);
     serialize_string(s, &row->before);
     serialize_string(s, &row->after);
+    if (serialize_has_more(s, row->changed.length > 0))
+        serialize_string(s, &row->changed);
 }
 DEFINE_ENCODER(audit_row_encode, struct audit_row, audit_row_serialize)
 DEFINE_DECODER(audit_row_decode, struct audit_row, audit_row_serialize)

@@ -11,6 +11,22 @@
 #define PLACES(name, type, ...) ATTRIBUTES " " type,
 static const char *const places[] = {[INBOX_NONE] = ATTRIBUTES, INBOX_KINDS(PLACES)};
 
+/* The headers that each kind of inbox keeps. Each list ends with NULL. */
+#define KEEPS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define HEADERS(name, type, keeps, ...) keeps,
+static const char *const *const kept_headers[] = {[INBOX_NONE] = KEEPS(""), INBOX_KINDS(HEADERS)};
+
+/* Returns whether the webhook came in while its topic had another kind of inbox. */
+static bool is_of_other_sender(const struct message *message, enum inbox_kind kind)
+{
+    struct slice rest = message->attributes, name, value;
+    while (attribute_next(&rest, &name, &value) == 0)
+        for (const char *const *pattern = kept_headers[kind]; *pattern != NULL; pattern++)
+            if (inbox_header_fits(slice_text(*pattern), name))
+                return false;
+    return message->encoding != ENCODING_NONE;
+}
+
 /* Strangers write the payload, so only a short string counts. */
 static struct slice text_at(const struct message *message, struct slice place, struct arena *arena)
 {
@@ -30,7 +46,7 @@ static struct slice text_at(const struct message *message, struct slice place, s
 struct event_label event_type_of(const struct message *message, enum inbox_kind kind,
                                  struct arena *arena)
 {
-    struct slice rest = slice_text(places[kind]);
+    struct slice rest = slice_text(places[is_of_other_sender(message, kind) ? INBOX_NONE : kind]);
     while (rest.length > 0) {
         struct slice place = slice_take_until(&rest, ' ');
         struct slice text = text_at(message, place, arena);

@@ -1,7 +1,8 @@
 /* event_type.h - the type of the event that a message carries, such as "invoice.paid".
  *
- * It is the message's attribute `type` or `ce-type`, or else the text where the sender of the topic's
- * inbox puts it (inbox_kinds.h). It is derived for each read, and only labels the message.
+ * It is the message's attribute `type` or `ce-type`, or else the text where the sender of the
+ * topic's inbox puts it (inbox_kinds.h). That place does not count for a webhook without this
+ * sender's headers. The type is derived for each read, and only labels the message.
  * Thread: any but the loop, because it may scan the whole payload. */
 #ifndef POSTOFFICE_STORAGE_MODEL_EVENT_TYPE_H
 #define POSTOFFICE_STORAGE_MODEL_EVENT_TYPE_H

@@ -30,6 +30,7 @@ struct message_query {
     /* The condition on the last failure of the matching delivery. */
     struct failure_filter failure;
     struct slice key;
+    struct slice event_type; /* The type of the message's event (event_type.h). */
     const struct search_term *terms;
     uint32_t term_count; /* The number of `terms`, at most BOUND_SEARCH_TERMS. */
     struct slice text;   /* Text that the payload must contain. */

@@ -9,7 +9,7 @@ import pytest
 from node import ROOT
 from steps.api import on_terminal
 from steps.cli import good, run_at
-from steps.inbox import inbox, post, send
+from steps.inbox import SECRET, change, inbox, post, send
 from terminal import Terminal, plain
 from vendors import NAMED, open_inbox
 
@@ -76,6 +76,19 @@ def test_every_named_sender_has_a_type_that_a_search_finds(node):
         [listed] = node.messages(f"topic={sender}")
         assert listed["event_type"] == node.message(listed["id"])["event_type"] == wanted, sender
         assert [each["id"] for each in node.messages(like(listed))] == [listed["id"]], sender
+    for wanted in {each["event_type"] for each in node.messages()}:
+        found = node.messages(urlencode({"event_type": wanted}))
+        assert found == [each for each in node.messages() if each["event_type"] == wanted]
+    assert good(run_at(node, "search", "--event-type=invoice.paid")).count("invoice.paid") > 0
+    assert node.get("/api/messages?event_type=").status == 400
+
+
+def test_a_webhook_gets_no_type_by_the_rule_of_a_later_inbox(node):
+    inbox(node, "hooks", "github")
+    post(node, "hooks", b'{"type":"User"}', headers={"x-github-event": "push"})
+    change(node, "hooks", inbox="stripe", inbox_secret=SECRET)
+    post(node, "hooks", b'{"id":"2","type":"invoice.paid"}', kind="stripe")
+    assert [each["event_type"] for each in node.messages()] == ["invoice.paid", None]
 
 
 def test_a_type_attribute_is_the_type_in_any_topic(node):

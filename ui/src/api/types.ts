@@ -3179,6 +3179,8 @@ export interface components {
             subject: string;
             /** @description The `x-request-id` of the request that made the change. */
             request_id: string | null;
+            /** @description The changed options of a topic or publisher, including its secrets. It is null for other changes, and below feature level 13. */
+            changed: string[] | null;
             /** @description The object before the change; null: it did not exist. */
             before: {
                 [key: string]: unknown;
@@ -3983,6 +3985,11 @@ export interface operations {
                  * @example cup
                  */
                 q?: string;
+                /**
+                 * @description Only messages with this `event_type`. It uses no index, so add `topic` or a time.
+                 * @example order.paid
+                 */
+                event_type?: string;
                 /**
                  * @description Only messages that have come over a link from this site, or through it: one of the names in `link.origin`, or several in a row.
                  * @example store-412
@@ -6759,12 +6766,12 @@ export interface operations {
                  */
                 who?: string;
                 /**
-                 * @description The kind of change, such as `publisher.pause`.
+                 * @description The kind of change, such as `publisher.pause`, or one of its two parts.
                  * @example topic.create
                  */
                 action?: string;
                 /**
-                 * @description What was changed, such as `publisher/7` or `topic/orders`.
+                 * @description What was changed, such as `publisher/7` or `topic/orders`, or the name of a topic, publisher or token.
                  * @example topic/orders
                  */
                 subject?: string;
