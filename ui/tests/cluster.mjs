@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const here = new URL('.', import.meta.url).pathname
-const program = process.env.POSTOFFICE_BINARY ?? join(here, '../../build/postoffice')
+export const program = process.env.POSTOFFICE_BINARY ?? join(here, '../../build/postoffice')
 
 // A node takes settings from its environment: not those of whoever runs tests.
 const environment = Object.fromEntries(
@@ -41,7 +41,7 @@ async function takeBlock() {
     throw new Error('too many clusters of tests run at once')
 }
 
-async function freePorts(count) {
+export async function freePorts(count) {
     if (nextPort === undefined || nextPort + count > blockEnd) {
         nextPort = (await takeBlock()) + 1
         blockEnd = nextPort + blockSize - 1

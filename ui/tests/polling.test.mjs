@@ -6,16 +6,19 @@ import { load } from './source.mjs'
 globalThis.document = { baseURI: '/', hidden: false }
 globalThis.BroadcastChannel = class {}
 globalThis.localStorage = { getItem: () => null }
-const { Resource, session } = await load('state/resource.ts', 'state/session.ts')
+const { outdated, Resource, session } = await load('state/resource.ts', 'state/session.ts', 'state/connection.ts')
 session.value = { role: 'admin' }
 
-/** Gives the wait that follows each answer. An answer is its status and how long it takes. */
+/** Each request also sets this timer, to notice a node that does not answer. */
+const silenceMs = 3000
+
+/** Gives the wait that follows each answer, and whether the data then counts as old. An answer is its status and how long it takes. */
 async function waitsAfter(t, answers) {
     let now = 0
     let answer
     const waits = []
     t.mock.method(globalThis.performance, 'now', () => now)
-    t.mock.method(globalThis, 'setTimeout', (_call, ms) => waits.push(ms))
+    t.mock.method(globalThis, 'setTimeout', (_call, ms) => ms === silenceMs || waits.push(ms))
     t.mock.method(globalThis, 'clearTimeout', () => undefined)
     t.mock.method(globalThis, 'fetch', async () => {
         now += answer.ms
@@ -23,9 +26,13 @@ async function waitsAfter(t, answers) {
     })
     const resource = new Resource('api/topics', {}, false, () => undefined)
     t.mock.method(resource, 'refresh', async () => undefined, { times: 1 })
-    resource.watch({ poll: true })
+    const stop = resource.watch({})
     for (answer of answers) await resource.refresh()
-    return waits
+    const isOutdated = outdated.value.has(resource)
+    const planned = [...waits]
+    stop()
+    assert.equal(outdated.value.size, 0)
+    return { waits: planned, isOutdated }
 }
 
 test('a list keeps all rows that have no id, as links and tokens', async (t) => {
@@ -42,11 +49,21 @@ test('a list keeps all rows that have no id, as links and tokens', async (t) => 
 const slow = { status: 200, ms: 200 }
 
 test('three slow answers in a row make a page ask less often, until a fast one', async (t) => {
-    const waits = await waitsAfter(t, [slow, slow, slow, { status: 200, ms: 1 }])
+    const { waits } = await waitsAfter(t, [slow, slow, slow, { status: 200, ms: 1 }])
     assert.deepEqual(waits, [2000, 2000, 10_000, 2000])
 })
 
 test('a quick refusal does not count as a fast answer', async (t) => {
-    const waits = await waitsAfter(t, [slow, slow, slow, { status: 503, ms: 1 }, slow])
+    const { waits } = await waitsAfter(t, [slow, slow, slow, { status: 503, ms: 1 }, slow])
     assert.deepEqual(waits, [2000, 2000, 10_000, 1000, 10_000])
+})
+
+test('data counts as old exactly if its request has failed, or the next is over five seconds away', async (t) => {
+    const kinds = [slow, { status: 200, ms: 1 }, { status: 503, ms: 1 }]
+    for (let number = 0; number < kinds.length ** 4; number++) {
+        const answers = [slow, ...[0, 1, 2, 3].map((digit) => kinds[Math.floor(number / 3 ** digit) % 3])]
+        const { waits, isOutdated } = await waitsAfter(t, answers)
+        t.mock.restoreAll()
+        assert.equal(isOutdated, answers.at(-1).status !== 200 || waits.at(-1) > 5000, JSON.stringify(answers))
+    }
 })

@@ -1,6 +1,6 @@
 /* Erases a message, or all of its key: counted before, and for good. */
 import { useEffect, useState } from 'preact/hooks'
-import { ask } from '../api/request.ts'
+import { ask, queryText, warnings } from '../api/request.ts'
 import type { Message, MessageCount } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { Trouble, useAction } from '../parts/action.tsx'
@@ -19,15 +19,20 @@ function byKey(message: Message, dryRun: boolean): Promise<MessageCount> {
 export function Erase(props: { message: Message; onClose: () => void }) {
     const { message } = props
     const [all, setAll] = useState(false)
-    const [found, setFound] = useState<MessageCount | undefined>()
-    const { problem, run } = useAction()
+    const { problem, result: found, run } = useAction<MessageCount>()
     useEffect(() => {
-        if (message.key !== null) void run(() => byKey(message, true).then(setFound))
+        if (message.key !== null) void run(() => byKey(message, true))
     }, [])
     const many = found === undefined ? '' : `${found.complete ? '' : 'at least '}${counted(found.messages, 'message')}`
     const erase = async (): Promise<void> => {
         if (!all) await ask(`api/messages/${message.id}`, { method: 'DELETE' })
-        for (let more = all; more; ) more = !(await byKey(message, false)).complete
+        let erased = all ? 0 : 1
+        for (let more = all; more; ) {
+            const { messages, complete } = await byKey(message, false)
+            erased += messages
+            more = !complete
+        }
+        warnings.value = [{ pointer: '', detail: `${counted(erased, 'message was', 'messages were')} erased.` }]
         go(topicPage(message.topic), { replace: true })
         refreshAll('api/topics')
     }
@@ -54,6 +59,9 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                         <input type="radio" name="all" checked={all} onChange={() => setAll(true)} /> All of this topic
                         with the key <bdi>{message.key}</bdi>: {many}
                     </label>
+                    <p class="soft">
+                        Messages with this key in other topics stay. <a href={`messages${queryText({ key: message.key })}`}>Search all topics</a>
+                    </p>
                 </fieldset>
             )}
             <p class="soft">

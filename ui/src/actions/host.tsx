@@ -31,6 +31,12 @@ const explanations: Record<HostAction, string> = {
     replay: 'The messages will probably fail again unless something has changed. Each publisher gets a replay, which you can cancel.',
 }
 
+const nothing: Record<HostAction, string> = {
+    pause: 'No publishers match.',
+    resume: 'No publishers match.',
+    replay: 'No dead letters can be sent. A replay skips those that a filter excludes, or that later messages supersede. You can discard them.',
+}
+
 async function countDead(publisher: Publisher): Promise<Step> {
     const path = `api/publishers/${publisher.id}/replay`
     const { matched, complete, order, last_id: to } = await ask<{ matched: number; complete: boolean; order?: ReplayOrder; last_id: number | null }>(path, {
@@ -91,15 +97,13 @@ function proposedReasons(steps: Step[], pausedLike: number | undefined): string[
 
 export function HostDialog(props: { host: string; action: HostAction; pausedLike?: number; onClose: () => void }) {
     const { host, action } = props
-    const [steps, setSteps] = useState<Step[] | undefined>()
     const [reason, setReason] = useState('')
     // Pressed again after a failure, it starts no second replay.
     const [key] = useState(newKey)
-    const planning = useAction()
+    const planning = useAction<Step[]>()
+    const steps = planning.result
     useEffect(() => {
-        void planning.run(async () => {
-            setSteps(await plan(host, action))
-        })
+        void planning.run(() => plan(host, action))
     }, [])
     const [ticked, setTicked] = useState<string[] | undefined>()
     const chosen = ticked ?? proposedReasons(steps ?? [], props.pausedLike)
@@ -126,7 +130,7 @@ export function HostDialog(props: { host: string; action: HostAction; pausedLike
         >
             {action === 'resume' ? <Reasons of={steps ?? []} chosen={chosen} onChange={setTicked} /> : null}
             {action === 'replay' ? <ReplayOrderNotes of={all} /> : null}
-            <p>{steps === undefined ? 'Counting…' : steps.length === 0 ? 'No publishers match.' : explanations[action]}</p>
+            <p>{planning.busy ? 'Counting…' : steps === undefined ? '' : steps.length === 0 ? nothing[action] : explanations[action]}</p>
             <Trouble problem={planning.problem} />
             <ul class="small">
                 {all.slice(0, shown).map(({ publisher, remark }) => (

@@ -126,7 +126,7 @@ export function Add(props: Props) {
                     />
                     <Field
                         label="Node id"
-                        hint="Optionally enter the node’s --node-id, to make sure that the right node is added."
+                        hint="Optionally enter the node’s --node-id, to check that no member has it already."
                         fault={faultOf(problem, '/id')}
                     >
                         <input

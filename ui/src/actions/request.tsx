@@ -17,7 +17,7 @@ export function Request(props: { message: Message; delivery: Delivery; onClose: 
     const { message, delivery } = props
     const request = useResource<TargetRequest>(`api/messages/${message.id}/request`, {
         publisher: delivery.publisher,
-    })
+    }, { poll: false })
     return (
         <Dialog title={`What ${host(delivery.publisher_target ?? delivery.target)} would get`} onClose={props.onClose} wide>
             <p class="soft">This is a preview, so nothing is sent. Credentials are not shown.</p>

@@ -34,6 +34,7 @@ function reveal(result: HTMLElement | null): void {
 export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; attempt: Attempt; isRepair: boolean }) {
     const good = attempt.class === null
     const [what, words] = outcome(attempt.status, attempt.class)
+    const after = `after ${duration(attempt.duration_ms)}`
     const isUnfit = tested.test_lacked === 'request'
     const deletes = tested.test_method === 'DELETE' && !isUnfit
     return (
@@ -43,8 +44,8 @@ export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; a
                 {!isUnfit ? (
                     <>
                         {deletes ? <b>The test was a DELETE request. </b> : null}
-                        {attempt.status === null ? 'The test ended with' : term('The target returned')} <b>{what}</b> {words} after{' '}
-                        {duration(attempt.duration_ms)}. {meaning(tested, attempt, isRepair)}
+                        {attempt.status === null ? `The test ${good ? 'succeeded' : 'failed'} ${after}:` : term('The target returned')} <b>{what}</b>
+                        {attempt.status === null ? '' : ` ${words} ${after}`}. {meaning(tested, attempt, isRepair)}
                     </>
                 ) : (
                     <b>Nothing was sent.</b>

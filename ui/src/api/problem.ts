@@ -1,5 +1,5 @@
 /* What went wrong with a request, in the API's own words (RFC 9457). */
-import { sentence } from '../words/sentence.ts'
+import { position, sentence } from '../words/sentence.ts'
 
 export interface Fault {
     /** JSON pointer into the body; null for a parameter or header. */
@@ -41,6 +41,17 @@ export class Problem extends Error {
     }
 }
 
+function withName({ pointer, parameter, detail }: Fault): string {
+    const name = (parameter ?? position(pointer ?? '')).replaceAll('_', ' ')
+    return name === '' ? detail : `${name.charAt(0).toUpperCase()}${name.slice(1)}: ${detail}`
+}
+
+/** Refuses a form as the API would. `faults` has a sentence for each wrong field, by the field's name. */
+export function refusal(faults: Record<string, string>): Problem {
+    const all = Object.entries(faults).map(([name, detail]) => ({ pointer: `/${name}`, detail }))
+    return new Problem(400, 'invalid', all.map(withName).join(' '), all)
+}
+
 /** Reads an error's body; what is no problem document is shown as text. */
 export function problemOf(status: number, body: string, requestId: string | undefined): Problem {
     try {
@@ -54,7 +65,9 @@ export function problemOf(status: number, body: string, requestId: string | unde
                 ...fault,
                 detail: sentence(fault.detail),
             }))
-            return new Problem(status, read.code ?? '', sentence(read.detail), faults, requestId)
+            // Such a detail only repeats the faults, as in "topic: is invalid: it does not exist".
+            const detail = faults.length > 0 && /^\S+: /.test(read.detail) ? faults.map(withName).join(' ') : sentence(read.detail)
+            return new Problem(status, read.code ?? '', detail, faults, requestId)
         }
     } catch {
         // A proxy's page, or the text of a probe.

@@ -31,10 +31,21 @@ export interface Warning {
     detail: string
 }
 
-/** Those of the last change. */
+/** What the page has to say about the last change. */
 export const warnings = signal<Warning[]>([])
 
 const patienceMs = 40_000
+/** Every page probes its node every two seconds, so one slow answer makes no such silence. */
+const silenceMs = 3000
+let answers = 0
+
+/** Reports a lost connection unless some answer comes soon. A frozen node lets no request fail. */
+function expectAnswer(): void {
+    const [before, since] = [answers, now.peek()]
+    setTimeout(() => {
+        if (answers === before) lostSince.value ??= since
+    }, silenceMs)
+}
 
 /** Puts parameters of the same name together. */
 export function gather(parameters: Iterable<[string, string]>): Query {
@@ -71,6 +82,7 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
     const account = shownAccount.peek()
     let answer: Response
     let text: string
+    expectAnswer()
     try {
         answer = await fetch(path + queryText(asked.query), {
             method: asked.method ?? 'GET',
@@ -88,11 +100,15 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
         })
         text = await answer.text()
     } catch {
-        lostSince.value ??= now.value
         throw new Problem(0, 'no_connection', 'There was no response.')
     }
     learnTime(answer.headers.get('date'))
-    lostSince.value = undefined
+    const json = answer.headers.get('content-type')?.includes('json') === true
+    // A proxy answers so for a node that is gone.
+    if (json || ![502, 504].includes(answer.status)) {
+        answers++
+        lostSince.value = undefined
+    }
     if (!answer.ok) {
         if (answer.status === 401 && path !== 'api/session') {
             if (checks !== sessionChecks.peek()) return askWhole(path, asked)
@@ -104,7 +120,6 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
     }
     const detail = answer.headers.get('postoffice-warning')
     if (detail !== null) warnings.value = [{ pointer: '', detail }]
-    const json = answer.headers.get('content-type')?.includes('json') === true
     const exact = /^api\/(publishers|audit)/.test(path) ? filtersAsText(text) : text
     if (!json || text === '') return { value: text as T, text, headers: answer.headers }
     const whole = JSON.parse(exact) as { warnings?: Warning[] }

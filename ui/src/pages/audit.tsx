@@ -4,10 +4,9 @@ import { queryText } from '../api/request.ts'
 import type { AuditEntry, Page } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
 import { Time } from '../parts/time.tsx'
-import { withNames } from '../state/names.ts'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
-import { differences } from '../words/difference.ts'
+import { auditChanges, auditSubject } from '../words/difference.ts'
 import { topicPage } from '../words/target.ts'
 
 const limit = 50
@@ -25,9 +24,10 @@ function subjectLink(subject: string): string | undefined {
 function Entry(props: { entry: AuditEntry }) {
     const { entry } = props
     const [open, setOpen] = useState(false)
-    const changed = differences(entry.before, entry.after)
+    const changed = auditChanges(entry)
     const names = changed.map((one) => one.name).filter((name) => name !== 'updated_at')
     const link = subjectLink(entry.subject)
+    const subject = <bdi>{auditSubject(entry)}</bdi>
     return (
         <>
             <tr>
@@ -39,13 +39,7 @@ function Entry(props: { entry: AuditEntry }) {
                 </td>
                 <td class="wide">
                     <b>{entry.action}</b>{' '}
-                    {link === undefined || entry.after === null ? (
-                        <bdi>{withNames(entry.subject)}</bdi>
-                    ) : (
-                        <a href={link}>
-                            <bdi>{withNames(entry.subject)}</bdi>
-                        </a>
-                    )}
+                    {link === undefined || entry.after === null ? subject : <a href={link}>{subject}</a>}
                 </td>
                 <td class="number">
                     {names.length === 0 ? null : (
@@ -104,11 +98,7 @@ export function AuditTable(props: {
     title: string
 }) {
     const [cursor, setCursor] = useState<string | null>(null)
-    const entries = useResource<Page<AuditEntry>>(
-        'api/audit',
-        { ...props.query, cursor, limit },
-        { on: ['publisher', 'topic'] },
-    )
+    const entries = useResource<Page<AuditEntry>>('api/audit', { ...props.query, cursor, limit })
     return (
         <Loaded of={entries} keep>
             {(page) =>
@@ -180,7 +170,7 @@ export function Audit() {
             placeholder={placeholder}
             value={asked[name] ?? ''}
             onChange={(event) => {
-                go(`audit${queryText({ ...asked, [name]: event.currentTarget.value.trim() })}`, {
+                go(`audit${queryText({ ...asked, [name]: event.currentTarget.value.trim().replace(/^(publisher\/\d+) \(.*\)$/, '$1') })}`, {
                     replace: true,
                 })
             }}
@@ -192,7 +182,7 @@ export function Audit() {
             <div class="filters" role="search">
                 {field('who', 'Who', 'Who, such as maria')}
                 {field('action', 'Action', 'Action, such as pause')}
-                {field('subject', 'Subject', 'Subject, such as publisher/7')}
+                {field('subject', 'Subject', 'Subject, such as orders')}
             </div>
             <AuditTable key={queryText(asked)} query={asked} title="all" />
         </>

@@ -1,59 +1,31 @@
 /* Publishes a message. Its payload is sent as it was typed, never reformatted. */
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { ask, askList, newKey } from '../api/request.ts'
+import { useMemo, useRef, useState } from 'preact/hooks'
+import { refusal } from '../api/problem.ts'
+import { ask, newKey } from '../api/request.ts'
 import type { Message, Page, PublisherPage, Topic } from '../api/schema.ts'
-import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { faultOf, TextField } from '../parts/field.tsx'
+import { useSubmit } from '../parts/submit.tsx'
 import { now, zone } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
 import { here } from '../state/route.ts'
 import { may, session } from '../state/session.ts'
 import { useUnsaved } from '../state/unsaved.ts'
-import { attributesText, readAttributes } from '../words/attributes.ts'
+import { attributesFault, attributesText, readAttributes } from '../words/attributes.ts'
+import { jsonFault } from '../words/json.ts'
 import { count, counted } from '../words/number.ts'
 import { list } from '../words/sentence.ts'
 import { place } from '../words/target.ts'
-import { readNext } from '../words/when.ts'
+import { readNext, understood } from '../words/when.ts'
 
 interface Copied {
     message: Message
     payload: string
 }
 
-/** Says where the JSON is wrong, in words that every browser gives alike. */
-function wrongJson(text: string): string {
-    if (text.trim() === '') return ''
-    try {
-        JSON.parse(text)
-        return ''
-    } catch (thrown) {
-        const message = thrown instanceof Error ? thrown.message : ''
-        const position = /position (\d+)/.exec(message)?.[1]
-        if (position === undefined) return 'This is not valid JSON.'
-        const before = text.slice(0, Number(position)).split('\n')
-        return `This is not valid JSON: look at line ${before.length}, character ${(before.at(-1)?.length ?? 0) + 1}.`
-    }
-}
-
-/** What a field shows itself. */
-const shownAt = /^\/(topic|payload|attributes|key|schedule_at)(\/|$)/
-
 function useTopics(): string[] {
-    const [names, setNames] = useState<string[]>([])
-    useEffect(() => {
-        if (!may('read')) {
-            setNames(session.value?.topics ?? [])
-            return
-        }
-        askList<Page<Topic>>('api/topics', {}, Infinity).then(
-            (page) => {
-                setNames(page.value.data.map((topic) => topic.name))
-            },
-            () => undefined,
-        )
-    }, [])
-    return names
+    const page = useResource<Page<Topic>>(may('read') ? 'api/topics' : undefined, { limit: Infinity }, { on: ['topic'] }).data.value
+    return page?.data.map(({ name }) => name) ?? session.value?.topics ?? []
 }
 
 const namedMax = 12
@@ -84,24 +56,20 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
     const [attributes, setAttributes] = useState(attributesText(copy?.message.attributes ?? {}))
     const [key, setKey] = useState(copy?.message.key ?? '')
     const [when, setWhen] = useState('')
-    const [published, setPublished] = useState<number | undefined>()
     const typed = JSON.stringify([topic, payload, attributes, key, when])
     const [kept, setKept] = useState(typed)
     useUnsaved(typed !== kept)
-    const { busy, problem, run } = useAction()
     const topics = useTopics()
     // As it begins: what is emptied while one types must not fold away.
     const [unfolded] = useState(attributes !== '' || key !== '')
-    const wrong = useMemo(() => wrongJson(payload), [payload])
+    const wrong = useMemo(() => (payload.trim() === '' ? '' : jsonFault(payload)), [payload])
     // The same for all attempts at this message: pressed twice or answered with
     // a 504, it is published once.
     const identity = useRef({ content: '', key: '' })
-
-    const publish = async (): Promise<void> => {
-        const due = readNext(when, now.value, zone.value)
-        if (when.trim() !== '' && due === undefined) {
-            throw new Error('Write a future time, like 17:05 or 2026-12-31T17:05.')
-        }
+    const due = when.trim() === '' ? undefined : readNext(when, now.value, zone.value)
+    const { busy, problem, result, form, trouble } = useSubmit(async () => {
+        if (attributesFault(attributes) !== '') throw refusal({ attributes: attributesFault(attributes) })
+        if (when.trim() !== '' && due === undefined) throw refusal({ schedule_at: 'Write a future time, like 17:05 or 2026-12-31T17:05.' })
         const members = [
             `"topic":${JSON.stringify(topic)}`,
             `"payload":${payload}`,
@@ -118,17 +86,11 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
             { method: 'POST', json, headers: { 'idempotency-key': identity.current.key } },
         )
         identity.current = { content: '', key: '' }
-        setPublished(made.id)
         setKept(typed)
-    }
+        return { id: made.id, due }
+    })
     return (
-        <form
-            class="form"
-            onSubmit={(event) => {
-                event.preventDefault()
-                if (!busy) void run(publish)
-            }}
-        >
+        <form class="form" {...form}>
             <TextField
                 label="Topic"
                 fault={faultOf(problem, '/topic')}
@@ -173,26 +135,21 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 />
                 <TextField
                     label="Send at"
-                    hint={zone.value.utc ? 'Enter a time in UTC, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.' : 'Enter a local time, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.'}
+                    hint={
+                        due === undefined
+                            ? `Enter a ${zone.value.utc ? 'time in UTC' : 'local time'}, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.`
+                            : `That is ${understood(due, now.value, zone.value)}.`
+                    }
                     fault={faultOf(problem, '/schedule_at')}
                     value={when}
                     onChange={setWhen}
                 />
             </details>
-            {problem !== undefined &&
-            problem.faults.length > 0 &&
-            problem.faults.every((fault) => shownAt.test(fault.pointer ?? '')) ? null : (
-                <Trouble problem={problem} />
-            )}
-            {published === undefined ? null : (
+            {trouble}
+            {result === undefined ? null : (
                 <p role="status">
-                    Published as message{' '}
-                    {may('read') ? (
-                        <a href={`messages/${published}`}>{published}</a>
-                    ) : (
-                        published
-                    )}
-                    .
+                    Published as message {may('read') ? <a href={`messages/${result.id}`}>{result.id}</a> : result.id}.
+                    {result.due === undefined ? '' : ` It will be sent ${understood(result.due, now.value, zone.value)}.`}
                 </p>
             )}
             <div class="actions">

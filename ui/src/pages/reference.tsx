@@ -6,129 +6,12 @@ import { Loaded } from '../parts/loaded.tsx'
 import { useResource } from '../state/resource.ts'
 import { wholeAddress } from '../state/route.ts'
 import { isCustomer, may, session, type Role } from '../state/session.ts'
-import { curl } from '../words/command.ts'
+import { bodyOf, exampleOf, routesOf, searchedText, typeOf, type Description, type Route } from '../words/reference.ts'
+import { hasWords } from '../words/sentence.ts'
 
-interface Schema {
-    $ref?: string
-    type?: string | string[]
-    enum?: unknown[]
-    oneOf?: Schema[]
-    'x-types'?: string[]
-    properties?: Record<string, Schema>
-    required?: string[]
-    items?: Schema
-    description?: string
-    default?: unknown
-    examples?: unknown[]
-}
-
-interface Parameter {
-    $ref?: string
-    name?: string
-    in?: string
-    required?: boolean
-    description?: string
-    schema?: Schema
-    example?: unknown
-}
-
-interface Operation {
-    operationId: string
-    summary?: string
-    description?: string
-    tags?: string[]
-    'x-role'?: string
-    /** The role that has only this route. */
-    'x-own-role'?: string
-    'x-subscribe'?: boolean
-    parameters?: Parameter[]
-    requestBody?: { content?: Record<string, { schema?: Schema; example?: unknown }> }
-}
-
-interface Description {
-    tags?: { name: string; description?: string }[]
-    paths: Record<string, Record<string, Operation | Parameter[]>>
-    components: { schemas: Record<string, Schema>; parameters?: Record<string, Parameter> }
-}
-
-interface Route {
-    method: string
-    path: string
-    operation: Operation
-    parameters: Parameter[]
-}
-
-const methods = ['get', 'post', 'patch', 'delete']
-
-function parameterOf(of: Description, parameter: Parameter): Parameter {
-    const name = parameter.$ref?.split('/').pop()
-    return name === undefined ? parameter : (of.components.parameters?.[name] ?? parameter)
-}
-
-function schemaOf(of: Description, schema: Schema | undefined): Schema {
-    const name = schema?.$ref?.split('/').pop()
-    return name === undefined ? (schema ?? {}) : (of.components.schemas[name] ?? {})
-}
-
-/** Names the type of a field in a few words. */
-function typeOf(of: Description, schema: Schema): string {
-    if (schema.$ref !== undefined) return typeOf(of, schemaOf(of, schema))
-    if (schema.oneOf !== undefined) {
-        return schema.oneOf.map((one) => typeOf(of, one)).filter((one) => one !== '').join(' or ')
-    }
-    if (schema.enum !== undefined) {
-        return schema.enum
-            .filter((one) => one !== '' && one !== null)
-            .map(String)
-            .join(' | ')
-    }
-    const types = [schema.type ?? schema['x-types'] ?? 'any'].flat().filter((one) => one !== 'null')
-    return types.includes('array') ? `array of ${typeOf(of, schema.items ?? {})}` : types.join(' or ')
-}
-
-function routesOf(of: Description): Route[] {
-    return Object.entries(of.paths).flatMap(([path, item]) =>
-        methods.flatMap((method): Route[] => {
-            const operation = item[method]
-            if (operation === undefined || Array.isArray(operation)) return []
-            const shared = Array.isArray(item.parameters) ? item.parameters : []
-            return [
-                {
-                    method: method.toUpperCase(),
-                    path,
-                    operation,
-                    parameters: [...shared, ...(operation.parameters ?? [])].map((one) =>
-                        parameterOf(of, one),
-                    ),
-                },
-            ]
-        }),
-    )
-}
-
-function bodyOf(of: Description, route: Route): Schema | undefined {
-    const content = route.operation.requestBody?.content?.['application/json']
-    return content === undefined ? undefined : schemaOf(of, content.schema)
-}
-
-function exampleOf(of: Description, route: Route): string {
-    const content = route.operation.requestBody?.content?.['application/json']
-    const body = bodyOf(of, route)
-    const needed = Object.fromEntries(
-        (body?.required ?? []).map((name) => {
-            const schema = schemaOf(of, body?.properties?.[name])
-            const value = schema.examples?.[0] ?? schema.enum?.[0] ?? (schema.type === 'integer' ? 1 : name.toUpperCase())
-            return [name, value]
-        }),
-    )
-    const json = body === undefined ? undefined : JSON.stringify(content?.example ?? needed)
-    const path = route.path.replace(/\{(\w+)\}/g, (_whole, name: string) => name.toUpperCase())
-    return curl(wholeAddress(path.slice(1)), {
-        ...(route.method === 'GET' || json !== undefined ? {} : { method: route.method }),
-        ...(route.method === 'PATCH' ? { method: 'PATCH' } : {}),
-        ...(json === undefined ? {} : { json }),
-        token: session.value?.needed === true && route.operation['x-role'] !== 'none',
-    })
+/** Shows what a description has between backticks as code. */
+function Prose({ text = '' }: { text: string | undefined }) {
+    return <>{text.split('`').map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
 }
 
 function Fields(props: { of: Description; route: Route }) {
@@ -172,7 +55,9 @@ function Fields(props: { of: Description; route: Route }) {
                         </td>
                         <td>{field.where}</td>
                         <td class="type">{field.type}</td>
-                        <td class="below">{field.text}</td>
+                        <td class="below">
+                            <Prose text={field.text} />
+                        </td>
                     </tr>
                 ))}
             </tbody>
@@ -190,7 +75,7 @@ function mayUse({ operation }: Route): boolean {
 function One(props: { of: Description; route: Route }) {
     const { of, route } = props
     const [open, setOpen] = useState(false)
-    const example = exampleOf(of, route)
+    const example = exampleOf(route, wholeAddress('./'), session.value?.needed === true)
     const role = route.operation['x-role'] ?? 'none'
     const otherRole = route.operation['x-subscribe'] === true ? 'subscribe' : route.operation['x-own-role']
     return (
@@ -209,7 +94,7 @@ function One(props: { of: Description; route: Route }) {
             {!open ? null : (
                 <div>
                     <p>
-                        {route.operation.description}{' '}
+                        <Prose text={route.operation.description} />{' '}
                         <span class="soft">
                             {role === 'none'
                                 ? 'Needs no token.'
@@ -219,16 +104,20 @@ function One(props: { of: Description; route: Route }) {
                         </span>
                     </p>
                     <Fields of={of} route={route} />
-                    <pre class="said">{example}</pre>
-                    <Copy text={example}>Copy</Copy>
+                    {example === undefined ? null : (
+                        <>
+                            <pre class="said">{example}</pre>
+                            <Copy text={example}>Copy</Copy>
+                        </>
+                    )}
                 </div>
             )}
         </details>
     )
 }
 
-export function Reference() {
-    const description = useResource<Description>('openapi.json', {}, { anyNode: true })
+export function Reference({ isOwnOnly = false }: { isOwnOnly?: boolean }) {
+    const description = useResource<Description>('openapi.json', {}, { anyNode: true, poll: false })
     const [filter, setFilter] = useState('')
     return (
         <>
@@ -237,7 +126,10 @@ export function Reference() {
                 <a href="openapi.json">openapi.json</a>
             </div>
             <p class="lead">
-                The web admin uses only this API, so your programs can do everything that it does.
+                {isOwnOnly
+                    ? `The role ${session.value?.role ?? ''} is for programs, which may use these routes.`
+                    : 'The web admin uses only this API, so your programs can do everything that it does.'}{' '}
+                In the examples, replace words in capitals, such as ID, by your own values.
             </p>
             <div class="filters" role="search">
                 <input
@@ -247,18 +139,16 @@ export function Reference() {
                     placeholder="replay, /api/topics, …"
                     value={filter}
                     onInput={(event) => {
-                        setFilter(event.currentTarget.value.toLowerCase())
+                        setFilter(event.currentTarget.value)
                     }}
                 />
             </div>
             <Loaded of={description}>
                 {(of) => {
-                    const listed = routesOf(of).filter((route) => !isCustomer.value || mayUse(route))
-                    const routes = listed.filter((route) =>
-                        `${route.method} ${route.path} ${route.operation.summary ?? ''}`
-                            .toLowerCase()
-                            .includes(filter),
-                    )
+                    const listed = routesOf(of).filter((route) => !(isCustomer.value || isOwnOnly) || mayUse(route))
+                    const named = listed.filter(({ method, path, operation }) => hasWords(`${method} ${path} ${operation.summary ?? ''}`, filter))
+                    // A word such as "replay" is in many descriptions.
+                    const routes = named.length > 0 ? named : listed.filter((route) => hasWords(searchedText(of, route), filter))
                     const tags = [...new Set(routes.map((route) => route.operation.tags?.[0] ?? ''))]
                     return (
                         <>

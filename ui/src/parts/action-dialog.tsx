@@ -2,21 +2,20 @@
 import { useState } from 'preact/hooks'
 import type { Problem } from '../api/problem.ts'
 import { useUnsaved } from '../state/unsaved.ts'
-import { Trouble, useAction } from './action.tsx'
 import { Dialog } from './dialog.tsx'
+import { useSubmit } from './submit.tsx'
 import { useWord } from './word.tsx'
 
 export function ActionDialog(props: {
     title: preact.ComponentChildren
     action: () => Promise<unknown>
-    /** What the button says. */
+    /** What the button says; null: there is nothing to do, and no button. */
     button: preact.ComponentChildren
     /** It can't be undone. */
     grave?: boolean
     /** A word to type first, since a mistake would cost much. */
     word?: string | undefined
     wide?: boolean
-    /** There is nothing to do. */
     disabled?: boolean
     onClose: () => void
     /** With fields, a function: it gets what is wrong with them. */
@@ -24,33 +23,25 @@ export function ActionDialog(props: {
 }) {
     const { children } = props
     const word = useWord(props.word)
-    const { busy, problem, run } = useAction()
+    const { busy, problem, form, trouble } = useSubmit(props.action, word.ready)
     const [typed, setTyped] = useState(false)
     // The word alone is quickly typed again.
     useUnsaved(typed && props.word === undefined)
     return (
         <Dialog title={props.title} onClose={props.onClose} wide={props.wide === true}>
-            <form
-                class="form"
-                onInput={() => {
-                    setTyped(true)
-                }}
-                onSubmit={(event) => {
-                    event.preventDefault()
-                    if (!busy && word.ready) void run(props.action)
-                }}
-            >
+            <form class="form" onInput={() => setTyped(true)} {...form}>
                 {typeof children === 'function' ? children(problem) : children}
                 {word.field}
-                <Trouble problem={problem} />
+                {trouble}
                 <div class="actions">
                     <button type="button" onClick={props.onClose}>
-                        Cancel
+                        {props.button === null ? 'Close' : 'Cancel'}
                     </button>
                     <button
                         type="submit"
                         class={props.grave === true ? 'grave' : 'main'}
                         aria-busy={busy}
+                        hidden={props.button === null}
                         disabled={!word.ready || props.disabled === true}
                     >
                         {props.button}

@@ -5,49 +5,26 @@ import { asProblem, type Problem } from '../api/problem.ts'
 import { leaderless } from '../state/connection.ts'
 import { problemText } from '../state/session.ts'
 
-/** Runs an action for a component: whether it runs, what went wrong. */
-export function useAction(): {
-    busy: boolean
-    problem: Problem | undefined
-    run: (action: () => Promise<unknown>) => Promise<boolean>
-    clear: () => void
-} {
-    const [busy, setBusy] = useState(false)
-    const [problem, setProblem] = useState<Problem | undefined>()
-    return {
-        busy,
-        problem,
-        clear: () => {
-            setProblem(undefined)
-        },
-        run: async (action) => {
-            setBusy(true)
-            setProblem(undefined)
-            try {
-                await action()
-                return true
-            } catch (thrown) {
-                setProblem(asProblem(thrown))
-                return false
-            } finally {
-                setBusy(false)
-            }
-        },
+/** Runs an action for a component. `result` and `problem` are those of the last attempt only. */
+export function useAction<T = unknown>() {
+    const [state, setState] = useState<{ busy: boolean; result?: T; problem?: Problem }>({ busy: false })
+    const run = async (action: () => Promise<T>): Promise<void> => {
+        setState({ busy: true })
+        try {
+            setState({ busy: false, result: await action() })
+        } catch (thrown) {
+            setState({ busy: false, problem: asProblem(thrown) })
+        }
     }
+    return { ...state, run }
 }
 
 /** Says what went wrong with an action, and what that means. */
-export function Trouble(props: { problem: Problem | undefined }) {
-    const { problem } = props
+export function Trouble({ problem }: { problem: Problem | undefined }) {
     if (problem === undefined) return null
     return (
         <p class="trouble" role="alert">
-            {problem.unknownOutcome
-                ? 'It is not known whether this was done: there was no response. Check before you try again.'
-                : problemText(problem)}
-            {problem.faults
-                .filter((fault) => fault.pointer === null && fault.detail !== problem.message)
-                .map((fault) => ` ${fault.detail}`)}
+            {problem.unknownOutcome ? 'It is not known whether this was done: there was no response. Check before you try again.' : problemText(problem)}
         </p>
     )
 }

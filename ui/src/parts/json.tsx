@@ -33,7 +33,7 @@ function Value(props: { node: Node; topic: string }) {
                     <Copy text={node.pointer}>Copy pointer</Copy>
                     {node.pointer === '' ? null : (
                         <a
-                            href={`messages${queryText({ topic: props.topic, [`field.${node.pointer}`]: plainText(node) })}`}
+                            href={`messages${queryText({ topic: props.topic, [`field.${node.pointer}`]: [plainText(node)] })}`}
                         >
                             Find others like it
                         </a>

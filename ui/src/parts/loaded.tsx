@@ -58,10 +58,10 @@ export function Loaded<T>(props: {
     if (data !== undefined) last.current = data
     const gone =
         props.holds !== true && problem !== undefined && [400, 403, 404].includes(problem.status)
-    const shown = gone ? undefined : (data ?? (props.keep === true ? last.current : undefined))
+    const shown = gone ? undefined : (data ?? (props.keep === true || props.holds === true ? last.current : undefined))
     if (shown !== undefined) {
         return (
-            <div class="loaded" aria-busy={data === undefined}>
+            <div class={problem?.lasts === false ? 'loaded old' : 'loaded'} aria-busy={data === undefined && props.keep === true}>
                 {props.children(shown)}
             </div>
         )

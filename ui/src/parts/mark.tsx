@@ -55,7 +55,7 @@ export const deliveryMarks: Record<DeliveryState, [Shape, Tone, string]> = {
     dead: ['square', 'bad', 'dead'],
     ambiguous: ['diamond', 'doubt', 'ambiguous'],
     discarded: ['dash', 'soft', 'discarded'],
-    filtered: ['dash', 'soft', 'filtered out'],
+    filtered: ['dash', 'soft', 'filtered out or superseded'],
 }
 
 /** Shows a delivery's state as its mark alone, for a row of them. */

@@ -5,6 +5,18 @@ import { signal } from '@preact/signals'
 /** Since when there has been no answer; undefined: there is one. */
 export const lostSince = signal<Date | undefined>()
 
+/** For each thing on the page that is not kept current now, when it was loaded. */
+export const outdated = signal<ReadonlyMap<object, Date>>(new Map())
+
+/** Notes that something is out of date, or with undefined that it is current again. */
+export function setOutdated(thing: object, loadedAt: Date | undefined): void {
+    const all = new Map(outdated.peek())
+    if (all.get(thing) === loadedAt) return
+    if (loadedAt === undefined) all.delete(thing)
+    else all.set(thing, loadedAt)
+    outdated.value = all
+}
+
 /** A request was answered with 401: sign in again. */
 export const signedOut = signal(false)
 

@@ -6,8 +6,11 @@ import { asProblem, type Problem } from '../api/problem.ts'
 import { ask, gather, type Query } from '../api/request.ts'
 import type { MessageListed, MessagePage } from '../api/schema.ts'
 import { changesOf, reaches, type Order } from '../words/found.ts'
-import { leaderless } from './connection.ts'
+import { now } from './clock.ts'
+import { leaderless, setOutdated } from './connection.ts'
 import { rememberAttributes } from './history.ts'
+import { currentMs } from './resource.ts'
+import { here } from './route.ts'
 
 const pageSize = 50
 /** A row shows at most so many deliveries; the page of the message has all. */
@@ -17,6 +20,9 @@ const refreshMs = 3000
 
 /** The messages of the last search, in its order: a message's neighbours. */
 export const lastFound = signal<number[]>([])
+
+/** The message that was opened last, to whose row one comes back. */
+export const lastOpened = signal(0)
 
 export class Search {
     readonly rows = signal<MessageListed[]>([])
@@ -39,11 +45,14 @@ export class Search {
     private stopped = false
     private timer: ReturnType<typeof setTimeout> | undefined
 
+    private loadedAt = now.peek()
+
     constructor(private readonly query: Query) {}
 
     stop(): void {
         this.stopped = true
         clearTimeout(this.timer)
+        setOutdated(this, undefined)
     }
 
     /** Without a leader it is what this node knows. */
@@ -52,16 +61,16 @@ export class Search {
         return leaderless.value ? { ...query, consistency: 'local' } : query
     }
 
-    /** Looks on until another page is full or five seconds are over. */
-    async look(): Promise<void> {
+    /** Looks on until it has so many more rows, or five seconds are over. */
+    async look(rows = pageSize): Promise<void> {
         if (this.asking) return
         this.asking = true
         this.looking.value = true
         const until = performance.now() + patienceMs
-        const wanted = this.rows.value.length + pageSize
+        const wanted = this.rows.value.length + rows
         try {
             do {
-                const limit = wanted - this.rows.value.length
+                const limit = Math.min(1000, wanted - this.rows.value.length)
                 const page = await ask<MessagePage>('api/messages', {
                     query: { ...this.whole(), limit, cursor: this.cursor },
                 })
@@ -128,15 +137,12 @@ export class Search {
             return
         }
         const began = performance.now()
-        if (!document.hidden) {
-            try {
-                await this.compare()
-            } catch {
-                // The frame says what is wrong; the rows stay.
-            }
-        }
+        const isCompared = !document.hidden && (await this.compare().then(() => true, () => false))
+        if (isCompared) this.loadedAt = now.peek()
         // What is not indexed takes long: such a search is seldom repeated.
-        this.follow(Math.max(refreshMs, 50 * (performance.now() - began)))
+        const restMs = Math.max(refreshMs, 50 * (performance.now() - began))
+        setOutdated(this, this.stopped || (isCompared && restMs <= currentMs) ? undefined : this.loadedAt)
+        this.follow(restMs)
     }
 }
 
@@ -147,7 +153,7 @@ export type Pairs = [string, string][]
 export function useSearch(pairs: Pairs, turn: number): Search {
     const search = useMemo(() => new Search(gather(pairs)), [JSON.stringify(pairs), turn])
     useEffect(() => {
-        void search.look()
+        void search.look(here.peek().isReturn ? Math.max(pageSize, lastFound.peek().indexOf(lastOpened.peek()) + 1) : pageSize)
         return () => {
             search.stop()
         }

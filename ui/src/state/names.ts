@@ -48,7 +48,7 @@ export function namePrefix(id: number): string {
 
 /** Turns each "publisher 25" in a text of the node into "publisher 25 (crm-orders)". */
 export function withNames(text: string): string {
-    return text.replace(/(?<=^| )(?:publisher|endpoint)[ /](\d+)(?=$|[:,]| (?!\(|->))/gi, (whole, id: string) => {
+    return text.replace(/(?<=^| )(?:publisher|endpoint) (\d+)(?=$|[:,]| (?!\(|->))/gi, (whole, id: string) => {
         const name = nameOf(Number(id))
         return name === null ? whole : `${whole} (${name})`
     })

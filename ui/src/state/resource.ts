@@ -5,20 +5,22 @@
  *
  * An open page must not load what it looks after: the next question waits for
  * fifty times as long as the fastest of the last three answers took, and for two
- * seconds at least. After an event it waits for two seconds at most. */
+ * seconds at least. After an event it waits for two seconds at most. Whatever has
+ * to wait for over five seconds, or fails, is reported as out of date. */
 import { signal, type Signal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { onEvent, type EventName } from '../api/events.ts'
 import { asProblem, Problem } from '../api/problem.ts'
 import { askList, askWhole, queryText, type Query } from '../api/request.ts'
-import { leaderless, lostSince, otherAccount, signedOut, stream } from './connection.ts'
+import { now } from './clock.ts'
+import { leaderless, lostSince, otherAccount, setOutdated, signedOut, stream } from './connection.ts'
 import { maySee, session } from './session.ts'
 
 /** How fresh somebody wants to see it. */
 export interface Freshness {
     /** Events after which it is asked for anew. */
     on?: EventName[]
-    /** What has no event is asked for while somebody looks. */
+    /** It is asked for again and again while somebody looks. That is the default without events. */
     poll?: boolean
     /** Least time between two questions. */
     everyMs?: number
@@ -27,7 +29,8 @@ export interface Freshness {
 }
 
 const pollMs = 2000
-const pollWithoutEventsMs = 5000
+/** A page is never older than this without saying so. */
+export const currentMs = 5000
 const gatherMs = 250
 const keepMs = 60_000
 
@@ -47,6 +50,7 @@ export class Resource<T> {
     private restsUntil = 0
     private forget: ReturnType<typeof setTimeout> | undefined
     private failures = 0
+    private loadedAt: Date | undefined
     /** How long the last answers took. */
     private tookMs = [0, 0, 0]
 
@@ -65,7 +69,7 @@ export class Resource<T> {
     /** Keeps it as fresh as this watcher wants it. Returns how to stop that. */
     watch(freshness: Freshness): () => void {
         clearTimeout(this.forget)
-        const mine = { ...freshness }
+        const mine = { poll: freshness.on === undefined, ...freshness }
         const events: EventName[] = ['reset', 'open', 'leader', ...(freshness.on ?? [])]
         const stops = events.map((name) =>
             onEvent(name, () => {
@@ -80,7 +84,9 @@ export class Resource<T> {
             this.watchers.delete(mine)
             if (this.watched) return
             this.cancel()
-            this.forget = setTimeout(this.drop, keepMs)
+            setOutdated(this, undefined)
+            // A message may be erased meanwhile.
+            this.forget = setTimeout(this.drop, this.path.startsWith('api/messages') ? 0 : keepMs)
         }
     }
 
@@ -116,6 +122,7 @@ export class Resource<T> {
                 ? askList(this.path, this.whole(), limit)
                 : askWhole(this.path, { query: this.whole() }))
             this.failures = 0
+            this.loadedAt = now.peek()
             this.text = answer.text
             this.headers = answer.headers
             this.data.value = answer.value as T
@@ -123,6 +130,7 @@ export class Resource<T> {
         } catch (thrown) {
             this.failures++
             this.problem.value = asProblem(thrown)
+            if (this.problem.value.status === 404) this.data.value = undefined
         }
         const ended = performance.now()
         // An overloaded node refuses quickly.
@@ -130,6 +138,8 @@ export class Resource<T> {
         const restMs = this.rest()
         this.restsUntil = ended + Math.min(pollMs, restMs)
         this.plan(restMs)
+        const isOld = this.failures > 0 ? this.problem.value?.lasts === false : restMs > currentMs && this.due < Infinity
+        setOutdated(this, isOld && this.watched && !this.anyNode ? this.loadedAt : undefined)
     }
 
     private whole(): Query {
@@ -146,14 +156,14 @@ export class Resource<T> {
             const everyMs = Math.min(...polls.map((one) => one.everyMs ?? pollMs))
             this.later(Math.max(everyMs, restMs))
         } else if (stream.value !== 'live') {
-            this.later(Math.max(pollWithoutEventsMs, restMs))
+            this.later(Math.max(currentMs, restMs))
         }
     }
 
     /** How long to leave the node alone. A hiccup does not make the page
      * blind: least of all for how the node itself is, which costs it nothing. */
     private rest(): number {
-        return Math.min(this.anyNode ? 4000 : 30_000, 50 * Math.min(...this.tookMs))
+        return Math.min(this.anyNode ? pollMs : 30_000, 50 * Math.min(...this.tookMs))
     }
 
     /** Asks anew after this time, if that is not planned for earlier. */
@@ -202,15 +212,15 @@ export function refreshAll(prefix = 'api/'): void {
     void refreshed(prefix)
 }
 
-/** Follows an address for as long as a component is shown. */
+/** Follows an address for as long as a component is shown. Without a path, there is never any data. */
 export function useResource<T>(
-    path: string,
+    path: string | undefined,
     query: Query = {},
     freshness: Freshness = {},
 ): Resource<T> {
-    const address = path + queryText(query)
+    const address = path === undefined ? '' : path + queryText(query)
     // The address says all: query and freshness are written anew each time.
-    const found = useMemo(() => resource<T>(path, query, freshness.anyNode === true), [address])
-    useEffect(() => found.watch(freshness), [found])
+    const found = useMemo(() => resource<T>(path ?? '', path === undefined ? {} : query, freshness.anyNode === true), [address])
+    useEffect(() => (path === undefined ? undefined : found.watch(freshness)), [found])
     return found
 }

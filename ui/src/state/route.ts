@@ -7,6 +7,8 @@ export interface Place {
     /** Without the base and without a slash at its ends: "publishers/7". */
     path: string
     query: URLSearchParams
+    /** It was reached by the browser's button for back or forward. */
+    isReturn: boolean
 }
 
 const base = new URL(document.baseURI)
@@ -28,6 +30,7 @@ function read(address: URL | Location = location): Place {
             })
             .join('/'),
         query: new URLSearchParams(address.search),
+        isReturn: false,
     }
 }
 
@@ -42,9 +45,9 @@ export const arrivals = signal(0)
 /** Where in the history the page is, which tells how far somebody went in it. */
 let place = Number(history.state)
 
-function arrive(): void {
+function arrive(isReturn = false): void {
     title.value = ''
-    here.value = read()
+    here.value = { ...read(), isReturn }
     arrivals.value++
 }
 
@@ -77,7 +80,7 @@ function followHistory(): void {
         own = undefined
         if (step === 'undone') return
         if (step === 'sure' || !isUnsaved() || read().path === here.value.path) {
-            arrive()
+            arrive(true)
             return
         }
         // The address has changed already: it goes back to that of the page.

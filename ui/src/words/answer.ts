@@ -40,7 +40,7 @@ const causes: Record<string, string> = {
     dns: 'Host not found',
     tls: 'No secure connection',
     policy: 'Not sent',
-    protocol: 'Not HTTP',
+    protocol: 'No valid HTTP response',
     expired: 'Expired',
 }
 
@@ -54,4 +54,9 @@ export function outcome(status: number | null, kind: string | null): [string, st
     if (status !== null) return [String(status), phrase(status)]
     if (kind === null) return ['OK', '']
     return [causes[kind] ?? kind, '']
+}
+
+/** Names a failure in one piece: "503 Service Unavailable". */
+export function failureText(of: { status: number | null; class: string | null }): string {
+    return outcome(of.status, of.class).join(' ').trim()
 }

@@ -39,3 +39,13 @@ export function attributesText(attributes: Attributes): string {
     }
     return JSON.stringify(attributes, null, 1)
 }
+
+/** Says what is wrong with the text; empty if nothing is. */
+export function attributesFault(text: string): string {
+    try {
+        readAttributes(text)
+        return ''
+    } catch (thrown) {
+        return (thrown as Error).message
+    }
+}

@@ -12,6 +12,7 @@ const flags: Record<string, string> = {
     state: '-s',
     key: '-k',
     q: '-q',
+    event_type: '--event-type',
     site: '--site',
     origin_id: '--origin-id',
     class: '--class',
@@ -37,7 +38,7 @@ export function searchCommand(parameters: Iterable<[string, string]>): string {
 /** Writes a request for curl; the token comes from the environment. */
 export function curl(
     url: string,
-    how: { method?: string; json?: string; token: boolean },
+    how: { method?: string; json?: string; more?: string[]; token: boolean },
 ): string {
     const words = ['curl']
     if (how.method !== undefined) words.push('-X', how.method)
@@ -46,5 +47,5 @@ export function curl(
         how.json === undefined
             ? ''
             : ` --json ${shellQuote(how.json)}`
-    return `${words.join(' ')}${auth}${body} ${shellQuote(url)}`
+    return `${words.join(' ')}${auth}${body} ${[...(how.more ?? []), url].map(shellQuote).join(' ')}`
 }

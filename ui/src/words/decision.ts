@@ -28,3 +28,8 @@ export function isMeant(delivery: Listed, pairs: [string, string][]): boolean {
 export function toDecide(deliveries: Listed[], pairs: [string, string][], decision: Decision): Listed[] {
     return deliveries.filter((one) => isMeant(one, pairs) && decidable[decision].includes(one.state))
 }
+
+/** Without publishers, only its time tells that a message waits. */
+export function isScheduled({ state, schedule_at: due }: Pick<MessageListed, 'state' | 'schedule_at'>, now: Date): boolean {
+    return state === 'scheduled' || (state === 'stored' && Date.parse(due ?? '') > now.getTime())
+}

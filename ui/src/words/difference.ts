@@ -1,4 +1,5 @@
 /* What a change changed: the members that differ, before and after. */
+import type { AuditEntry } from '../api/schema.ts'
 import { writeJson } from './json.ts'
 
 export interface Difference {
@@ -21,4 +22,17 @@ export function differences(
     return [...names]
         .map((name) => ({ name, before: text(before?.[name]), after: text(after?.[name]) }))
         .filter((one) => one.before !== one.after)
+}
+
+/** Lists what an entry of the audit log has changed. A secret looks the same before and after. */
+export function auditChanges({ before, after, changed }: AuditEntry): Difference[] {
+    const visible = differences(before, after)
+    const hidden = (changed ?? []).filter((name) => !visible.some((one) => one.name === name))
+    return [...visible, ...hidden.map((name) => ({ name, before: text(before?.[name]), after: 'a new value' }))]
+}
+
+/** Writes "publisher/7 (crm-orders)", with the name that the publisher had at the time. */
+export function auditSubject({ subject, before, after }: AuditEntry): string {
+    const name = (after ?? before)?.name
+    return subject.startsWith('publisher/') && typeof name === 'string' ? `${subject} (${name})` : subject
 }

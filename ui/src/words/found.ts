@@ -16,6 +16,9 @@ export function reaches(page: MessagePage, rows: MessageListed[], order: Order):
     return rows.every((row) => passes(page, row, order))
 }
 
+/** A search does not tell whether a message was erased or has only changed, so both lose their content. */
+const erased = { preview: '', key: null, event_type: null, attributes: {} }
+
 export interface Changes {
     rows: MessageListed[]
     gone: Set<number>
@@ -37,8 +40,8 @@ export function changesOf(
     const highest = Math.max(0, ...shown)
     const lowest = Math.min(...shown)
     const added = [...fresh.keys()].filter((id) => !shown.has(id))
-    const gone = rows.filter((row) => !fresh.has(row.id) && passes(page, row, order))
-    const changes = { rows: rows.map((row) => fresh.get(row.id) ?? row), gone: new Set(gone.map((row) => row.id)) }
+    const gone = new Set(rows.filter((row) => !fresh.has(row.id) && passes(page, row, order)).map((row) => row.id))
+    const changes = { rows: rows.map((row) => fresh.get(row.id) ?? (gone.has(row.id) ? { ...row, ...erased } : row)), gone }
     if (order === 'processed') {
         const known = first.data.findIndex((one) => shown.has(one.id))
         return { ...changes, newer: known < 0 ? first.data.length : known, others: 0 }

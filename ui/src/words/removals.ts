@@ -70,3 +70,8 @@ function byCollapsing(before: Publisher, changes: Partial<Publisher>): string[] 
 export function publisherRemovals(before: Publisher, changes: Partial<Publisher>): string {
     return [...byDiscarding(before, changes), ...byCollapsing(before, changes)].join(' ')
 }
+
+/** Returns whether the change leaves all messages stored, although it skips some. */
+export function onlySkips(before: Publisher, changes: Partial<Publisher>): boolean {
+    return byDiscarding(before, changes).length === 0
+}

@@ -1,7 +1,7 @@
 /* The language of the search box: words and qualifiers, each of which is one
  * parameter of GET /api/messages. Text in, parameters out, and back. */
 import type { Zone } from './duration.ts'
-import { readAgo, readSpan, typedMoment } from './when.ts'
+import { readAgo, readSpan, reversal, typedMoment } from './when.ts'
 
 export interface Token {
     /** Where it stands in the text. */
@@ -37,7 +37,7 @@ export const states: Record<string, string> = {
     scheduled: 'will be sent later',
     delivered: 'accepted by the target',
     discarded: 'dropped without being delivered',
-    filtered: 'filtered out by its publisher',
+    filtered: 'excluded by a filter, or superseded by a later message',
 }
 
 /** What `undelivered` stands for. */
@@ -48,6 +48,7 @@ export const qualifiers: Record<string, string> = {
     topic: 'of this topic',
     publisher: 'sent by this publisher: its id, or a part of its name',
     state: 'with a delivery in this state',
+    type: 'with this event type',
     key: 'with this ordering key',
     site: 'sent by this site',
     'origin-id': 'with this public id at its site',
@@ -66,11 +67,11 @@ export const qualifiers: Record<string, string> = {
 const plain = new Set(['topic', 'key', 'site', 'status', 'class'])
 const repeatable = new Set(['state'])
 
-/** Splits the text. Quotes keep blanks: key:"customer 3". */
+/** Splits the text. Quotes keep blanks in a value, and a backslash keeps any character in a name: /first\ name:"Ada L". */
 export function tokens(text: string): Token[] {
     const found: Token[] = []
-    const pattern =
-        /([a-z][a-z-]*|attr\.[^\s:"]+|\/[^\s:"]*):(?=\s|$)|(?:([a-z][a-z-]*|attr\.[^\s:"]+|\/[^\s:"]*):)?("(?:[^"\\]|\\.)*"(?=\s|$)|"[^"]*$|\S+)/g
+    const name = String.raw`([a-z][a-z-]*|attr\.(?:[^\s:"\\]|\\.)+|/(?:[^\s:"\\]|\\.)*)`
+    const pattern = new RegExp(String.raw`${name}:(?=\s|$)|(?:${name}:)?("(?:[^"\\]|\\.)*"(?=\s|$)|"[^"]*$|\S+)`, 'gs')
     for (const match of text.matchAll(pattern)) {
         const raw = match[3] ?? ''
         const quoted = /^"(?:[^"\\]|\\.)*"$/.test(raw)
@@ -80,7 +81,7 @@ export function tokens(text: string): Token[] {
         found.push({
             start: match.index,
             end: match.index + match[0].length,
-            name: match[1] ?? match[2],
+            name: (match[1] ?? match[2])?.replace(/\\(.)/gs, '$1'),
             value,
             quoted,
         })
@@ -154,6 +155,12 @@ function freeText(text: string, words: Token[]): string {
     return pieces.join('')
 }
 
+/** Finds the id of a message. Beside other words, it is text of a payload. */
+function idOf([only, ...others]: Token[]): string | undefined {
+    if (only === undefined || others.length > 0) return undefined
+    return only.name === 'id' || (only.name === undefined && !only.quoted && isPublicId(only.value)) ? messageId(only.value) : undefined
+}
+
 /** Reads what was typed. */
 export function parse(text: string, now: Date, zone: Zone): Parsed {
     const parameters: [string, string][] = []
@@ -163,11 +170,6 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
     const times: Times = new Map()
     let publisherNamed: string | undefined
     const all = joinTimes(tokens(text), now, zone)
-    const only = all.length === 1 ? all[0] : undefined
-    if (only !== undefined && (only.name === undefined ? !only.quoted && isPublicId(only.value) : only.name === 'id')) {
-        const id = messageId(only.value)
-        if (id !== undefined) return { parameters, faults, opens: id, publisherNamed }
-    }
     for (const token of all) {
         const { name, value } = token
         const fault = (detail: string): void => {
@@ -184,8 +186,12 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
             continue
         }
         seen.add(name)
-        if (value === '') fault(`${name} needs a value.`)
+        if (name.startsWith('attr.') || name.startsWith('/')) {
+            if (value === '' && !token.quoted) fault(`${name} needs a value.`)
+            else parameters.push([name.startsWith('/') ? `field.${name}` : name, value])
+        } else if (value === '') fault(`${name} needs a value.`)
         else if (name === 'id') words.push(token)
+        else if (name === 'type') parameters.push(['event_type', value])
         else if (plain.has(name)) parameters.push([name, value])
         else if (name === 'origin-id') parameters.push(['origin_id', value])
         else if (name === 'publisher') {
@@ -196,12 +202,17 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
                 parameters.push(...undelivered.map((state): [string, string] => ['state', state]))
             } else if (Object.hasOwn(states, value)) parameters.push(['state', value])
             else fault(`There is no state ${value}.`)
-        } else if (name.startsWith('attr.')) parameters.push([name, value])
-        else if (name.startsWith('/')) parameters.push([`field.${name}`, value])
-        else {
+        } else {
             const wrong = readTime(token, now, zone, times)
             if (wrong !== undefined) fault(wrong)
         }
+    }
+    const opens = idOf(words)
+    if (opens !== undefined) return { parameters: [], faults, opens, publisherNamed: undefined }
+    for (const [range, end] of [['received', 'until'], ['processed', 'done-until']]) {
+        const detail = reversal(times.get(`${range}_from`), times.get(`${range}_to`), now, zone)
+        const token = all.find(({ name }) => name === end) ?? all[0]
+        if (detail !== '' && token !== undefined) faults.push({ token, detail })
     }
     for (const [name, at] of times) parameters.push([name, at.toISOString()])
     if (words.length > 0) parameters.push(['q', freeText(text, words)])
@@ -213,6 +224,11 @@ const inQuotes = (value: string): string => `"${value.replace(/["\\]/g, '\\$&')}
 /** Writes a value with quotes if it needs them. */
 export function quoted(value: string): string {
     return /[\s"]|^$/.test(value) ? inQuotes(value) : value
+}
+
+/** Writes the name of a field or attribute as it is typed. */
+export function escaped(name: string): string {
+    return name.replace(/[\s:"\\]/g, '\\$&')
 }
 
 const timeNames: Record<string, string> = {
@@ -241,7 +257,8 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
         if (name === 'state' && gathered && undelivered.includes(value)) {
             return value === undelivered[0] ? ['state:undelivered'] : []
         }
-        if (name.startsWith('field.')) return [`${name.slice(6)}:${quoted(value)}`]
+        if (name.startsWith('field.')) return [`${escaped(name.slice(6))}:${quoted(value)}`]
+        if (name === 'event_type') return [`type:${quoted(value)}`]
         if (name === 'origin_id') return [`origin-id:${quoted(value)}`]
         if (name === 'q') {
             // Without quotes it would open that message.
@@ -250,7 +267,7 @@ export function write(parameters: Iterable<[string, string]>, now: Date, zone: Z
             return [staysSo && parse(value, now, zone).opens === undefined ? value : inQuotes(value)]
         }
         if (isQualifier(name)) {
-            return [`${name}:${quoted(value)}`]
+            return [`${escaped(name)}:${quoted(value)}`]
         }
         return []
     })

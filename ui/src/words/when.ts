@@ -1,5 +1,5 @@
 /* Moments as people type them, in the zone that the page shows. */
-import type { Zone } from './duration.ts'
+import { day, moment, type Zone } from './duration.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const dayMs = 86_400_000
@@ -97,6 +97,18 @@ export function readNext(text: string, now: Date, zone: Zone): Date | undefined 
     const days = first.includes(':') && !first.includes('-') ? 1 : weekdayOf(first) >= 0 ? 7 : 0
     const next = addDays(last, days, zone)
     return next > now ? next : undefined
+}
+
+/** Writes a typed moment with its day, which is often what was misunderstood: "today at 10:00". */
+export function understood(at: Date, now: Date, zone: Zone): string {
+    const date = day(at, now, zone)
+    return `${date === '' ? 'today' : `on ${date}`} at ${moment(at, at, zone).replace(/:00$/, '')}${zone.utc ? ' UTC' : ''}`
+}
+
+/** Refuses a range that ends before it begins; empty if it does not. */
+export function reversal(from: Date | undefined, to: Date | undefined, now: Date, zone: Zone): string {
+    if (from === undefined || to === undefined || from <= to) return ''
+    return `The range would begin ${understood(from, now, zone)}, but end ${understood(to, now, zone)}.`
 }
 
 /** Reads how long ago: "2h", "30min", "3 d". */

@@ -25,7 +25,7 @@ test('a message is published as typed, and a copy of it', async (t) => {
     const page = await visit(t, 'publish?topic=copies', { as: 'operate' })
     const payload = '{ "order": 202612180000048117,\n  "price": 1.50 }'
     await page.getByLabel('Payload').fill('{ "order": 2026,, }')
-    await says(page, /look at line 1, character 17/)
+    await says(page, /See line 1, column 17/)
     assert.ok(await page.getByRole('button', { name: 'Publish' }).isDisabled())
     await page.getByLabel('Payload').fill(payload)
     await page.getByText('Attributes, key, time').click()

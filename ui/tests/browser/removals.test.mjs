@@ -49,7 +49,7 @@ test('collapse_seconds skips a backlog only after a yes, and a skipped message n
     await page.locator('[data-option=collapse_seconds]').fill('1')
     await press(page, 'Save')
     await says(page.getByRole('dialog'), /Of the 3 waiting messages, only the latest/)
-    await press(page.getByRole('dialog'), 'Save and remove')
+    await press(page.getByRole('dialog', { name: 'Skip waiting messages?' }), 'Save and skip')
     await says(page, /only the latest of each key, every 1\ss/)
     await cluster.api('POST', `/api/publishers/${id}/resume`, {})
     await until('two are skipped', async () => (await cluster.api('GET', `/api/publishers/${id}`)).filtered === 2)
