@@ -23,6 +23,7 @@ struct definition {
      * existing publisher keeps its stored one. */
     char *missing;
     const char *missing_field;
+    bool needs_stored_secret; /* Its header templates sign, and it does not mention `secret`. */
     /* The fields of all unresolved credentials, each with its description; or NULL. */
     json_t *unread;
     char *earlier_key; /* The key of "moved_from", or NULL. */

@@ -11,7 +11,7 @@ import pytest
 from node import ROOT, free_port
 from puller import fetch, settle
 from receiver import Reply, fail_first
-from steps.cli import good, run_at
+from steps.cli import apply, good, run_at
 from steps.publishers import SECRET, create, patch
 
 MODULES = os.environ.get("POSTOFFICE_NODE_MODULES")
@@ -176,6 +176,22 @@ def test_a_change_cannot_part_a_signing_template_from_its_secret(node):
     assert patch(node, 1, {"header_templates": ALL, "secret": "text:old"}).status == 200
     assert patch(node, 1, {"secret": None}).status == 400
     assert patch(node, 1, {"secret": None, "header_templates": None}).status == 200
+
+
+def test_a_file_need_not_mention_the_secret_of_an_existing_publisher(node, tmp_path, receiver):
+    node.topic()
+    node.publisher(receiver.url, secret="text:old")
+    entry = {"topic": "orders", "target": receiver.url, "header_templates": ALL}
+    file = {"topics": [{"name": "orders"}], "publishers": [entry]}
+    good(apply(node, tmp_path, file))
+    node.publish(1)
+    (request,) = receiver.wait_requests(1)
+    assert_signed(request.headers, request.body, "text:old")
+    for lacking in ({"secret": None}, {"target": receiver.url + "/new"}):
+        for flags in (["--dry-run"], []):
+            done = apply(node, tmp_path, {**file, "publishers": [{**entry, **lacking}]}, *flags)
+            assert done.returncode != 0 and "is required, because" in done.stderr, done
+    assert [each["secret"] for each in node.get("/api/publishers").json()["data"]] == ["***"]
 
 
 @pytest.mark.skipif(MODULES is None, reason="POSTOFFICE_NODE_MODULES names no libraries of senders")
