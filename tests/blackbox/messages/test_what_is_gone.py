@@ -173,6 +173,28 @@ def test_explain_names_dead_letter_seconds_and_a_cancel(node, new_receiver):
     assert cause(node, cancelled(node))[0] == "cancelled"
 
 
+def test_explain_blames_no_later_discard(node):
+    """A second discard replaces the row's link to the replay of the first."""
+    node.topic()
+    publisher = node.publisher("http://127.0.0.1:1/", active=False)["id"]
+    node.publish(1)
+    first = wait_done(node, discard(node, publisher))
+    assert cause(node, 1)[::2] == ("replay", first["id"])
+    wait_next_millisecond()
+    node.publish(2)
+    wait_done(node, discard(node, publisher, **{"from": 2}))
+    assert node.post("/api/messages/1/discard").status == 200
+    assert cause(node, 1) == ("unknown", None, None)
+
+
+def test_an_id_that_no_message_had_is_not_called_removed(node):
+    """A scheduled message uses up a second id when it gets its place in the topic."""
+    node.topic()
+    node.publisher("http://127.0.0.1:1/", active=False)
+    assert (cancelled(node), node.publish(1)["id"]) == (1, 3)
+    assert "If it was published to this cluster" in node.get("/api/messages/2").json()["detail"]
+
+
 def test_a_removed_message_is_told_from_one_that_never_existed(node):
     node.topic(**QUOTA)
     node.publisher("http://127.0.0.1:1/", active=False)
