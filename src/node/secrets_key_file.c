@@ -29,7 +29,8 @@ int secrets_key_file_read(const char *path, struct seal_file *ret, struct error 
         rc = seal_file_parse(slice_of(text, length), ret, error);
     fclose(file);
     explicit_bzero(text, sizeof text);
-    return rc == 0 ? 0 : error_wrap(error, rc, "--secrets-key-file");
+    /* Only a path that could be opened is repeated: another may be the key itself. */
+    return rc == 0 ? 0 : error_wrap(error, rc, "--secrets-key-file %s", path);
 }
 
 int secrets_key_file_take(struct seal_keys *keys, const struct seal_file *file,
