@@ -19,6 +19,12 @@ test('type: searches by the type, which a replay cannot select', () => {
     assert.equal(typeof selectionOf(parameters), 'string')
 })
 
+test('a state is found by its word in the legend, also in the portal', () => {
+    for (const [word, state] of [['waiting', 'pending'], ['failed', 'dead'], ['unconfirmed', 'ambiguous']]) {
+        assert.deepEqual(parse(`state:${word}`, now, zone).parameters, [['state', state]])
+    }
+})
+
 test('any field, attribute or type is read as it was written', () => {
     let seed = 158
     const random = (limit) => (seed = (seed * 48271) % 2147483647) % limit

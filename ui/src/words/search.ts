@@ -40,6 +40,13 @@ export const states: Record<string, string> = {
     filtered: 'excluded by a filter, or superseded by a later message',
 }
 
+/** The other words that the lists have for states. */
+const shownStates = new Map([
+    ['waiting', 'pending'],
+    ['failed', 'dead'],
+    ['unconfirmed', 'ambiguous'],
+])
+
 /** What `undelivered` stands for. */
 const undelivered = ['pending', 'retrying', 'ambiguous', 'dead']
 
@@ -200,7 +207,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         } else if (name === 'state') {
             if (value === 'undelivered') {
                 parameters.push(...undelivered.map((state): [string, string] => ['state', state]))
-            } else if (Object.hasOwn(states, value)) parameters.push(['state', value])
+            } else if (Object.hasOwn(states, value) || shownStates.has(value)) parameters.push(['state', shownStates.get(value) ?? value])
             else fault(`There is no state ${value}.`)
         } else {
             const wrong = readTime(token, now, zone, times)

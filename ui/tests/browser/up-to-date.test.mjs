@@ -113,3 +113,40 @@ test('the audit log names a changed credential and a deleted publisher, and find
     await press(page, 'bearer_token')
     await says(page, 'a new value')
 })
+
+for (const [index, [what, address, ...buttons]] of [
+    ['a form’s preview', '/edit'],
+    ['the samples of a replay', '/replay', 'Count messages…'],
+    ['a test’s copy', '', 'Test…', 'Fill in the newest message'],
+].entries()) {
+    test(`an erased payload leaves ${what}`, async (t) => {
+        const { cluster, receiver, visit } = await office()
+        const topic = `copied-${index}`
+        await cluster.api('POST', '/api/topics', { name: topic })
+        const publisher = await cluster.api('POST', '/api/publishers', { topic, target: receiver.url })
+        const { id } = await cluster.api('POST', '/api/messages', { topic, payload: 'Noether' })
+        await until('it is delivered', async () => (await cluster.api('GET', `/api/publishers/${publisher.id}`)).delivered === 1)
+        const page = await visit(t, `publishers/${publisher.id}${address}`, { expected: [/status of 404/] })
+        const isShown = () => page.evaluate(() => [document.body.innerText, ...[...document.querySelectorAll('textarea')].map(({ value }) => value)].join().includes('Noether'))
+        for (const button of buttons) await press(page, button)
+        await until('the payload is shown', isShown)
+        await cluster.api('DELETE', `/api/messages/${id}`)
+        await says(page, 'no longer exists')
+        await until('the payload is gone', async () => !(await isShown()))
+    })
+}
+
+test('a key and a publisher are found as their lists show them', async (t) => {
+    const { cluster, receiver, visit } = await office()
+    await cluster.api('POST', '/api/topics', { name: 'listed' })
+    const { id } = await cluster.api('POST', '/api/publishers', { topic: 'listed', target: `${receiver.url}/listed` })
+    await cluster.api('POST', '/api/messages', { topic: 'listed', key: 'customer-17', payload: 'Franklin' })
+    const page = await visit(t, 'messages?q=customer-17')
+    await page.getByText('but there are messages with the key').getByRole('link').click()
+    await says(page, 'Franklin')
+    for (const shown of [`#${id}`, `listed → 127.0.0.1:${receiver.port}/listed`, `listed → 127.0.0.1:${receiver.port}/listed #${id}`]) {
+        await page.goto(`publishers?q=${encodeURIComponent(shown)}`)
+        await page.locator(`tbody a[href="publishers/${id}"]`).waitFor()
+        assert.equal(await page.locator('main input[type=search]').inputValue(), shown)
+    }
+})
