@@ -24,6 +24,19 @@ test('a nearly full topic says so, and can be told to drop its oldest messages',
     assert.equal((await cluster.api('GET', '/api/topics/readings')).when_full, 'drop_oldest')
 })
 
+test('a topic beyond its quota is called full, and not nearly full', async (t) => {
+    const { cluster } = await startCluster(1)
+    await cluster.api('POST', '/api/topics', { name: 'readings' })
+    await cluster.api('POST', '/api/publishers', { topic: 'readings', target: 'http://127.0.0.1:1/', active: false })
+    await cluster.api('POST', '/api/messages', { topic: 'readings', payload: 'x'.repeat(50_000) })
+    await cluster.api('PATCH', '/api/topics/readings', { max_backlog_bytes: 10_000, when_full: 'refuse' })
+    const page = await open(t, cluster.nodes[0].url, 'topics/readings')
+    await says(page, 'This topic is full:')
+    await page.goto('./')
+    await says(page.locator('[data-kind^=topic_]'), /is full/)
+    assert.doesNotMatch(await page.locator('main').textContent(), /nearly/)
+})
+
 test('a replay says that it waits for space, and what it has missed', async (t) => {
     const { cluster } = await startCluster(1, ['--max-store-bytes=16MiB', '--retention-min=1s'])
     const filter = { attributes: { kind: 'none' } }

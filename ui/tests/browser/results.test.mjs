@@ -134,6 +134,54 @@ test('a ticked scheduled message without a publisher is cancelled', async (t) =>
     await until('it is cancelled', async () => (await cluster.api('GET', `/api/messages/${id}`)).cancelled)
 })
 
+test('a cancelled message that was sent again says so', async (t) => {
+    const { cluster, url, id: publisher, has } = await line('revived')
+    const { id } = await cluster.api('POST', '/api/schedule_messages', { topic: 'revived', payload: 1, schedule_at: '2100-01-01T00:00:00Z' })
+    await cluster.api('POST', `/api/messages/${id}/discard`, {})
+    const page = await open(t, url, `messages/${id}`)
+    await says(page.locator('dt'), /^Cancelled$/)
+    await cluster.api('POST', `/api/messages/${id}/retry`, { publisher })
+    await has('delivered', 1)
+    await says(page.locator('dt'), /^Was cancelled$/)
+    await says(page, 'and sent again since')
+})
+
+test('“Try one first” waits for a paused publisher, and then shows the result', async (t) => {
+    const { cluster, receiver, url, id, path, publish, has } = await line('resting', { dead_statuses: [422] })
+    receiver.answer('/resting', 422)
+    await publish()
+    await has('dead', 1)
+    await cluster.api('POST', `${path}/pause`, {})
+    receiver.answer('/resting', 200)
+    const page = await open(t, url, `publishers/${id}`)
+    await press(page, 'Send 1 dead letter again…')
+    await press(page, 'Try one first')
+    await says(page, 'will be sent when the publisher is resumed')
+    await cluster.api('POST', `${path}/resume`, {})
+    await says(page.getByRole('dialog'), '200 OK')
+})
+
+test('a replay’s time is shown as it was understood, apart from the examples', async (t) => {
+    const { url, id } = await line('timed')
+    const page = await open(t, url, `publishers/${id}/replay`)
+    await page.getByLabel('Received since').fill('2020-01-31T09:30')
+    assert.match(await page.getByText('31 Jan 2020').innerText(), /^That is on 31 Jan 2020 at 09:30\. You can/)
+})
+
+test('a new publisher can sign with the secret that its receiver has', async (t) => {
+    const { cluster, receiver, url } = await line('signed')
+    const page = await open(t, url, 'publishers/new?topic=signed')
+    await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/own`)
+    await unfold(page, 'Authentication')
+    await page.getByLabel('Sign requests').check()
+    const secret = 'text:a secret that the receiver has'
+    await page.getByLabel('Existing signing secret').fill(secret)
+    await page.getByRole('group', { name: 'Signing secret' }).waitFor({ state: 'detached' })
+    await press(page, 'Create publisher')
+    await page.waitForURL(/publishers\/\d+$/)
+    assert.deepEqual((await cluster.api('POST', `/api${new URL(page.url()).pathname}/compare`, { secret })).changes, [])
+})
+
 test('a conflict lists the settings that have changed, and no counters', async (t) => {
     const { cluster, url, id, path, publish, has } = await line('edited')
     const page = await open(t, url, `publishers/${id}/edit`, { expected })
