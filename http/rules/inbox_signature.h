@@ -1,5 +1,9 @@
 /* inbox_signature.h - verifies a sender's signature, and makes it anew for a receiver.
  *
+ * A signed time is renewed only after 30 seconds, so a fresh webhook keeps its sender's signature.
+ * The kind `standard` stores no webhook-signature, so a change to another kind and back leaves its
+ * backlog unsigned.
+ *
  * All signatures are HMACs, and are compared in constant time. No I/O. Thread: any; each verifier
  * belongs to one thread. */
 #ifndef POSTOFFICE_HTTP_INBOX_SIGNATURE_H

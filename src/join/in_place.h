@@ -6,6 +6,9 @@
  *   3. The member sets its state aside, and joins again as an empty node.
  *   4. A snapshot begins to arrive. If it has all entries of the old state, that state is deleted.
  *
+ * If the snapshot would not fit even then, the member keeps its state and waits. A member that is
+ * removed while it is about to leave joins again, so the operator must stop it first.
+ *
  * outdated.h reads and writes the files for this. All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_JOIN_IN_PLACE_H
 #define POSTOFFICE_JOIN_IN_PLACE_H

@@ -79,6 +79,8 @@ static bool has_crashed_again(const char *note, const char *earlier_note)
     return false;
 }
 
+/* Checksums do not cover LMDB's own structures, and damage there can crash the node. So each start
+ * checks some pages, and a start after a second crash checks all. SIGKILL is no crash. */
 int node_check_pages(struct node *node, struct error *error)
 {
     /* Of each database. This covers the small ones, and the ends at which the large ones grow. */

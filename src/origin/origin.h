@@ -10,6 +10,9 @@
  * message that cannot be published stays at the host; its other messages are published once. No
  * entry blocks the later ones, nor does a host that does not answer DELETE, or ignores it.
  *
+ * The list gets shorter if the host sends nothing in time, and longer if entries that cannot be
+ * published fill it.
+ *
  * Each call returns one action. The caller carries it out, and calls the function that takes its
  * result. Thread: any; plain data. */
 #ifndef POSTOFFICE_RECOVERY_ORIGIN_H

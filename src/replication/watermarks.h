@@ -3,7 +3,11 @@
  * Every delivery is recorded, which takes as much space as a small message itself. Publishing stops
  * early enough to leave space for the deliveries of all waiting messages, on the disk and in the
  * store, so that a full store goes on delivering. The store's file never shrinks: free pages in it
- * count like free space on the disk. Thread: any; no state. */
+ * count like free space on the disk.
+ *
+ * If another program fills the disk, the store goes on with the space that it has preallocated. The
+ * node can still exit if that happens under heavy load, or if a thin-provisioned pool runs out.
+ * Thread: any; no state. */
 #ifndef POSTOFFICE_STATE_WATERMARKS_H
 #define POSTOFFICE_STATE_WATERMARKS_H
 

@@ -9,7 +9,9 @@
  * batch is halved until the bad one is alone.
  *
  * A publisher has at most max_in_flight requests under way. With an ordering the pipeline says
- * which messages share a request, and does the halving itself.
+ * which messages share a request, and does the halving itself. A failure of such a batch counts
+ * only for its first message. With a rate limit or on_poison "block", each ordered message has a
+ * request of its own.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 #define POSTOFFICE_TARGETS_PUBSUB_TARGET_H
