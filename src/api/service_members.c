@@ -222,13 +222,15 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct
     if (address.length > 0 && address.length < sizeof change->address)
         memcpy(change->address, address.data, address.length);
     int rc = service_change_check(service);
+    const char *taken = find_member(service, 0, change->address) != 0 ? "raft"
+                        : find_member(service, node_id, NULL) != 0    ? "id"
+                                                                      : NULL;
+    if (rc == 0 && taken != NULL) {
+        refuse(change, ERR_EXISTS, taken, NULL);
+        return;
+    }
+    if (rc == 0)
+        rc = cluster_add_member(service->parts.cluster, change->address, on_added, change);
     if (rc != 0)
-        refuse(change, rc, NULL, NULL);
-    else if (find_member(service, 0, change->address) != 0)
-        refuse(change, ERR_EXISTS, "raft", NULL);
-    else if (find_member(service, node_id, NULL) != 0)
-        refuse(change, ERR_EXISTS, "id", NULL);
-    else if ((rc = cluster_add_member(service->parts.cluster, change->address, on_added, change)) !=
-             0)
         refuse(change, rc, NULL, NULL);
 }
