@@ -63,28 +63,6 @@ struct slice original_body(const struct message *message, struct encoder *made)
     return encoder_slice(made);
 }
 
-uint32_t original_keep_query(struct encoder *attributes, struct slice query)
-{
-    char name[sizeof ORIGINAL_QUERY + 12] = ORIGINAL_QUERY;
-    uint32_t count = 0;
-    while (query.length > 0) {
-        size_t length = query.length < BOUND_ATTRIBUTE_VALUE ? query.length : BOUND_ATTRIBUTE_VALUE;
-        if (++count > 1)
-            snprintf(name, sizeof name, ORIGINAL_QUERY "-%u", count);
-        attribute_encode(attributes, slice_text(name), slice_of(query.data, length));
-        query = slice_after(query, length);
-    }
-    return count;
-}
-
-void original_query(const struct message *message, struct encoder *out)
-{
-    struct slice attributes = message->attributes, name, value;
-    while (message->encoding != ENCODING_NONE && attribute_next(&attributes, &name, &value) == 0 &&
-           slice_take_prefix(&name, ORIGINAL_QUERY))
-        encoder_bytes(out, value);
-}
-
 const char *payload_encoding_text(enum payload_encoding encoding)
 {
     static const char *const texts[] = {
