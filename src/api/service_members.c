@@ -1,6 +1,6 @@
 /* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded in
- * the log with its author, and then carried out. Only an addition is recorded afterwards, because
- * the node's id is not known before. */
+ * the log with its author, and then carried out. An addition that names no id is recorded once
+ * more when the node has joined, with its id. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -15,6 +15,7 @@ struct member_change {
     enum command_type type;
     uint32_t node_id; /* The member's id; 0: any member, or not known yet. */
     char address[MEMBER_ADDRESS_SIZE];
+    bool has_joined;
     struct author author;
     struct arena kept; /* The author's texts. */
 };
@@ -144,6 +145,8 @@ static void remove_leader(struct member_change *change)
 
 /* ---- The operations ---- */
 
+static void on_added(void *context, const struct error *error);
+
 static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index,
                         const struct command_result *result)
 {
@@ -152,12 +155,14 @@ static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index
     (void)ticket;
     (void)index;
     (void)result;
-    if (change->type == COMMAND_MEMBER_ADD) {
-        answer(change, 0, NULL, NULL); /* It is a member, even if the entry was lost. */
+    if (change->has_joined) {
+        answer(change, 0, NULL, NULL); /* It is a member, even if its second entry was lost. */
         return;
     }
     if (code == 0 && change->type == COMMAND_TRANSFER)
         code = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
+    else if (code == 0 && change->type == COMMAND_MEMBER_ADD)
+        code = cluster_add_member(parts->cluster, change->address, on_added, change);
     else if (code == 0)
         code = cluster_remove_member(parts->cluster, change->node_id, on_changed, change);
     if (code != 0 && change->type == COMMAND_TRANSFER)
@@ -166,8 +171,8 @@ static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index
         answer(change, code, NULL, NULL);
 }
 
-/* Records the change and its author in the log. The log accepts no entries once a transfer has
- * begun. */
+/* Records the change and its author in the log. This comes before the change itself, so that
+ * none goes unrecorded, and because the log accepts no entries once a transfer has begun. */
 static void record(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
 {
     struct proposer *proposer = change->service->parts.proposer;
@@ -181,7 +186,8 @@ static void record(struct member_change *change, enum command_type type, uint32_
 static void on_added(void *context, const struct error *error)
 {
     struct member_change *change = context;
-    if (error->code == 0 && service_change_check(change->service) == 0)
+    change->has_joined = error->code == 0;
+    if (change->has_joined && change->node_id == 0 && service_change_check(change->service) == 0)
         record(change, COMMAND_MEMBER_ADD, 0, find_member(change->service, 0, change->address));
     else
         on_changed(change, error);
@@ -222,15 +228,12 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct
     if (address.length > 0 && address.length < sizeof change->address)
         memcpy(change->address, address.data, address.length);
     int rc = service_change_check(service);
-    const char *taken = find_member(service, 0, change->address) != 0 ? "raft"
-                        : find_member(service, node_id, NULL) != 0    ? "id"
-                                                                      : NULL;
-    if (rc == 0 && taken != NULL) {
-        refuse(change, ERR_EXISTS, taken, NULL);
-        return;
-    }
-    if (rc == 0)
-        rc = cluster_add_member(service->parts.cluster, change->address, on_added, change);
     if (rc != 0)
         refuse(change, rc, NULL, NULL);
+    else if (find_member(service, 0, change->address) != 0)
+        refuse(change, ERR_EXISTS, "raft", NULL);
+    else if (find_member(service, node_id, NULL) != 0)
+        refuse(change, ERR_EXISTS, "id", NULL);
+    else
+        record(change, COMMAND_MEMBER_ADD, 0, node_id);
 }
