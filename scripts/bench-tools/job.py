@@ -38,6 +38,7 @@ WINDOW_SECONDS = 600  # The shortest that a node accepts.
 EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}", f"--retention={WINDOW_SECONDS}")
 ELECTION_SECONDS = 2
 CYCLE_MESSAGES = 2**20  # The search index merges its parts once for so many.
+FRESH_SECONDS = 45  # The four rows of `expiry` then take under five minutes.
 DELIVERED_TOPIC = "delivered"
 SECRET = "whsec_" + base64.b64encode(bytes(32)).decode()
 
@@ -253,11 +254,12 @@ def bench_keys(arguments: argparse.Namespace) -> None:
         print(f"The heap is then {many.leader.anonymous_mib():.0f} MiB.")
 
 
-def run_cycle(cluster: Cluster, load: Load) -> Figures:
-    """The pauses between the turns count, because old messages are removed in them too."""
+def run_turns(cluster: Cluster, load: Load, count: int, seconds: float) -> Figures:
+    """Runs until either limit is reached. The pauses between the turns count, because old
+    messages are removed in them too."""
     first, cpu, began = last_id(cluster), cluster.cpu_seconds(), time.monotonic()
     turns = []
-    while last_id(cluster) < first + CYCLE_MESSAGES:
+    while last_id(cluster) < first + count and time.monotonic() < began + seconds:
         turns.append(measure(cluster, load, GATHERED_MESSAGES))
     messages = last_id(cluster) - first
     return Figures(
@@ -295,16 +297,14 @@ def count_kept(cluster: Cluster, load: Load) -> tuple[int, int, float]:
 def run_fresh_and_lasting(
     arguments: argparse.Namespace, binary: Path, load: Load
 ) -> tuple[Figures, Figures]:
-    """A restart skips the time until the first cycle's messages and keys begin to expire. They
+    """A restart skips the time until the fresh run's messages and keys begin to expire. They
     then go at the pace at which they came."""
     with prepared(arguments, binary, BATCH) as cluster:
-        began = time.time()
-        fresh = run_cycle(cluster, load)
-        if time.time() > began + WINDOW_SECONDS:
-            sys.exit("bench: the machine is too slow: messages have expired in the fresh cycle")
+        began, first = time.time(), last_id(cluster)
+        fresh = run_turns(cluster, load, CYCLE_MESSAGES, FRESH_SECONDS)
         before = count_kept(cluster, load)
         restart_at(cluster, began + WINDOW_SECONDS - ELECTION_SECONDS)
-        lasting = run_cycle(cluster, load)
+        lasting = run_turns(cluster, load, before[0] - first, 2 * FRESH_SECONDS)
         after = count_kept(cluster, load)
     count, messages, keys = (b - a for a, b in zip(before, after, strict=True))
     removed = f"{1 - messages / count:.2f} messages and {1 - keys / count:.2f} keys"
