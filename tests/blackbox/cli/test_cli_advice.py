@@ -132,3 +132,16 @@ def test_a_secret_from_a_pipe_is_read_once(node):
     for start in ["create", "-t", "in", "--target=https://a.test/", "--paused"], ["change", "1"]:
         arguments = "publisher", *start, *oauth, "--oauth-client-secret-file=/dev/stdin"
         good(run_at(node, *arguments, stdin="secret"))
+
+
+def test_the_advice_for_a_missing_token_works_without_any_token(new_node, tmp_path):
+    """The Debian package starts with an empty token file."""
+    tokens = tmp_path / "tokens"
+    tokens.touch()
+    node = new_node(f"--api-tokens-file={tokens}")
+    refusal = run_program("topic", "list", f"--url={node.url}").stderr
+    arguments = [each.replace("FILE", str(tokens)) for each in suggested(refusal, "token create")]
+    made = run_program(*arguments, "--quiet", env={"POSTOFFICE_URL": node.url})
+    assert made.returncode == 0, made.stderr
+    node.token = made.stdout.strip()
+    wait_until(lambda: node.get("/api/topics").status == 200, "the node accepts the token")
