@@ -96,6 +96,15 @@ def test_old_entries_mask_a_url_that_was_marked_secret(node, then):
     assert all(b"/open" in node.get(f"/api/{each}").body for each in ("history", "audit"))
 
 
+def test_old_entries_mask_a_url_that_was_marked_together_with_a_new_signing_secret(node):
+    node.topic()
+    create(node, PLAIN, secret="whsec_" + "A" * 32)
+    assert "audit" in routes_that_tell(node)
+    assert patch(node, 1, target_is_secret=True, secret="whsec_" + "B" * 32).status == 200
+    assert node.get("/api/audit").json()["data"][0]["action"] == "publisher.rotate-secret"
+    assert routes_that_tell(node) == []
+
+
 def test_the_audit_log_keeps_a_deleted_publishers_url_until_another_marks_it_secret(node):
     node.topic()
     create(node, PLAIN)

@@ -422,6 +422,27 @@ static void test_a_revocation_hides_its_token_and_no_other(void **state)
     token_book_free(book);
 }
 
+static void test_a_revocation_leaves_the_files_token_with_the_same_secret(void **state)
+{
+    (void)state;
+    struct token_list list;
+    struct token_book *book = token_book_new(true);
+    struct applied creation = {.type = COMMAND_TOKEN_CREATE,
+                               .result = &(struct command_result){0},
+                               .token_create = {.id = 1, .name = slice_text("stored")}};
+    token_text_digest(slice_text("foo"), creation.token_create.digest);
+    token_book_apply(book, &creation);
+    assert_int_equal(token_file_parse(slice_text(LINE("a read *")), &list, NULL), 0);
+    token_book_set_file(book, &list);
+    token_book_apply(book, &(struct applied){.type = COMMAND_TOKEN_REVOKE,
+                                             .result = &(struct command_result){.id = 1}});
+    assert_null(token_book_named(book, slice_text("stored")));
+    const struct token *found = token_book_find(book, slice_text("foo"));
+    assert_non_null(found);
+    assert_true(slice_is(found->name, "a"));
+    token_book_free(book);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +462,7 @@ int main(void)
         cmocka_unit_test(test_expiry_never_opens_the_book),
         cmocka_unit_test(test_a_name_finds_its_token_and_no_other),
         cmocka_unit_test(test_a_revocation_hides_its_token_and_no_other),
+        cmocka_unit_test(test_a_revocation_leaves_the_files_token_with_the_same_secret),
     };
     assert(mkdtemp(folder) != NULL);
     snprintf(path, sizeof path, "%s/tokens", folder);
