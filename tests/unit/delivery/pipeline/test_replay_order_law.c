@@ -309,12 +309,33 @@ static void test_the_law_breaks_without_either_rule(void **state)
             assert_true(seed < 4 * SEEDS);
 }
 
+static void test_delivery_goes_on_if_the_order_is_removed_while_a_replay_holds_it(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 4 * KINDS; seed++) {
+        begin(seed, ALL_RULES);
+        world_publish_keyed(&run.world, TOPIC, STORED);
+        assert_true(drain());
+        rebuild();
+        run.options = run.world.options[run.id];
+        run.options.ordering = ORDERING_NONE;
+        run.options.collapse_seconds = 0;
+        world_update(&run.world, run.id, &run.options);
+        world_run(&run.world);
+        world_finish_all(&run.world);
+        world_publish_keyed(&run.world, TOPIC, 3);
+        assert_true(drain());
+        world_close(&run.world);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_generated_replays_end_with_the_latest_state),
         cmocka_unit_test(test_generated_changes_of_the_order_end_with_the_latest_state),
         cmocka_unit_test(test_the_law_breaks_without_either_rule),
+        cmocka_unit_test(test_delivery_goes_on_if_the_order_is_removed_while_a_replay_holds_it),
     };
     if (getenv("POSTOFFICE_SEEDS") != NULL)
         cmocka_set_test_filter("test_generated_*");

@@ -25,12 +25,17 @@ static void settle(struct story *story, uint64_t position, enum delivery_state s
     story_outcome(story, 1500, position, state);
 }
 
-static void start(struct story *story, uint64_t upto)
+static void start_with(struct story *story, uint64_t upto, uint32_t states)
 {
     const struct command_replay_start all = {
-        .publisher_id = 1, .from = 1, .upto = upto, .detailed = true};
+        .publisher_id = 1, .from = 1, .upto = upto, .detailed = true, .request.states = states};
     command_replay_start_encode(&story->entry, 2000, &all);
     assert_int_equal(story_tell(story).id, 1);
+}
+
+static void start(struct story *story, uint64_t upto)
+{
+    start_with(story, upto, 0);
 }
 
 static void step(struct story *story, uint64_t upto, const uint64_t *positions, uint32_t count)
@@ -199,6 +204,56 @@ static void test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost(void 
     }
 }
 
+static void test_a_discarded_backlog_passes_nothing_that_was_parked_before_strict(void **state)
+{
+    static const int keys[] = {0, 0, 1};
+    const uint64_t first[] = {1}, parked[] = {2}, last[] = {3};
+    struct story story;
+    (void)state;
+    begin(&story, ORDERING_KEY);
+    story_publish(&story, keys, 3);
+    assert_int_equal(story_grant(&story, 1, 2, first, 1, parked, 1), 0);
+    story_outcome(&story, 1500, 1, DELIVERY_DELIVERED);
+    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 1600, 3).count, 1);
+    story.options.ordering = ORDERING_STRICT;
+    assert_int_equal(story_update(&story, 1700, false), 0);
+    start_with(&story, 3, 1u << DELIVERY_DISCARDED);
+    step(&story, 3, last, 1);
+    assert_int_equal(due(&story), 0);
+    assert_int_equal(story_delivery(&story, 3).state, DELIVERY_PENDING);
+    assert_int_equal(story_unpark(&story, 0, 2, 2, 1, 2), 0);
+    story_end(&story);
+}
+
+/* The receiver would otherwise end with the first message, not with the second. */
+static void test_a_replay_of_a_discarded_backlog_takes_what_was_delivered_meanwhile(void **state)
+{
+    const uint64_t first[] = {1}, second[] = {2};
+    struct story story;
+    struct replay replay;
+    struct feed_item *items;
+    uint32_t count;
+    (void)state;
+    begin(&story, ORDERING_KEY);
+    settle(&story, 1, DELIVERY_DELIVERED);
+    story_publish(&story, same, 2);
+    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 1600, 3).count, 1);
+    start_with(&story, 3, 1u << DELIVERY_DELIVERED | 1u << DELIVERY_DISCARDED);
+    step(&story, 0, NULL, 0); /* It waits for space, and ends its hold. */
+    assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0), 0);
+    story_outcome(&story, 2000, 2, DELIVERY_DELIVERED);
+    step(&story, 0, NULL, 0);
+    step(&story, 1, first, 1);
+    struct view *view = story_look(&story);
+    assert_int_equal(query_replay(view, 1, story_arena(&story), &replay, NULL), 0);
+    assert_int_equal(query_replay_feed(view, &replay, replay.cursor, 9, 9999, story_arena(&story),
+                                       &items, &count, &(uint64_t){0}, NULL),
+                     0);
+    assert_int_equal(count, 2);
+    assert_int_equal(items[0].position, 2);
+    story_end(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +263,8 @@ int main(void)
         cmocka_unit_test(test_an_ambiguous_message_of_a_strict_replay_blocks_its_key_later),
         cmocka_unit_test(test_an_empty_step_ends_the_hold_and_takes_it_again),
         cmocka_unit_test(test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost),
+        cmocka_unit_test(test_a_discarded_backlog_passes_nothing_that_was_parked_before_strict),
+        cmocka_unit_test(test_a_replay_of_a_discarded_backlog_takes_what_was_delivered_meanwhile),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
