@@ -329,6 +329,33 @@ static void test_delivery_goes_on_if_the_order_is_removed_while_a_replay_holds_i
     }
 }
 
+/* The order may also come back, while several messages of a key are in flight. */
+static void test_a_queued_replay_is_sent_whole_if_the_order_comes_and_goes(void **state)
+{
+    struct world *world = &run.world;
+    (void)state;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        begin(seed, ALL_RULES);
+        world_publish_keyed(world, TOPIC, STORED);
+        assert_true(drain());
+        rebuild();
+        run.is_disturbed = true;
+        run.options = world->options[run.id];
+        run.options.collapse_seconds = 0;
+        for (uint32_t ticks = 0; ticks < DISTURBED_TICKS; ticks++) {
+            if (ticks > 8 && world_random(world, 8) == 0) {
+                run.options.ordering = (enum ordering)world_random(world, 3);
+                world_update(world, run.id, &run.options);
+            }
+            tick();
+        }
+        run.is_disturbed = false;
+        assert_true(drain());
+        assert_int_equal(world_counts(world, run.id).dead, 0);
+        world_close(world);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +363,7 @@ int main(void)
         cmocka_unit_test(test_generated_changes_of_the_order_end_with_the_latest_state),
         cmocka_unit_test(test_the_law_breaks_without_either_rule),
         cmocka_unit_test(test_delivery_goes_on_if_the_order_is_removed_while_a_replay_holds_it),
+        cmocka_unit_test(test_a_queued_replay_is_sent_whole_if_the_order_comes_and_goes),
     };
     if (getenv("POSTOFFICE_SEEDS") != NULL)
         cmocka_set_test_filter("test_generated_*");

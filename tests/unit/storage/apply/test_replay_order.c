@@ -254,6 +254,36 @@ static void test_a_replay_of_a_discarded_backlog_takes_what_was_delivered_meanwh
     story_end(&story);
 }
 
+/* If they took turns, each would cost a read and a commit, and a batch would have one message. */
+static void test_all_of_a_replay_is_due_once_the_order_is_removed(void **state)
+{
+    const struct due_range range = {.upto_ms = 9000};
+    const uint64_t all[] = {1, 2, 3, 4};
+    (void)state;
+    for (int strict = 0; strict < 2; strict++) {
+        struct story story;
+        struct feed_item *items;
+        uint32_t count;
+        uint64_t next_ms;
+        begin(&story, strict ? ORDERING_STRICT : ORDERING_KEY);
+        for (uint64_t position = 1; position <= 4; position++)
+            settle(&story, position, DELIVERY_DELIVERED);
+        start(&story, 4);
+        step(&story, 4, all, 4);
+        story.options.ordering = ORDERING_NONE;
+        assert_int_equal(story_update(&story, 2500, false), 0);
+        for (uint32_t most = 1; most <= 5; most++) {
+            assert_int_equal(query_due(story_look(&story), 1, range, most, 9999,
+                                       story_arena(&story), &items, &count, &next_ms, NULL),
+                             0);
+            assert_int_equal(count, most < 4 ? most : 4);
+            assert_int_equal(items[count - 1].position, count);
+            assert_int_equal(next_ms, most < 4 ? range.upto_ms : 0);
+        }
+        story_end(&story);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +295,7 @@ int main(void)
         cmocka_unit_test(test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost),
         cmocka_unit_test(test_a_discarded_backlog_passes_nothing_that_was_parked_before_strict),
         cmocka_unit_test(test_a_replay_of_a_discarded_backlog_takes_what_was_delivered_meanwhile),
+        cmocka_unit_test(test_all_of_a_replay_is_due_once_the_order_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
