@@ -40,7 +40,7 @@ void replay_note_settled(struct pipeline *pipeline, const struct slot *slot)
 bool replay_reads_unsent(struct pipeline *pipeline, struct due_range *range)
 {
     struct retries *retries = &pipeline->retries;
-    if (retries->replayed.count == 0 || retries->unsent.is_searched ||
+    if (retries->replayed.count == 0 || retries->unsent.had_turn || retries->unsent.is_searched ||
         retries->unsent.from_ms == UINT64_MAX)
         return false;
     retries->unsent.is_searched = retries->unsent.is_read = true;
@@ -52,7 +52,7 @@ bool replay_reads_unsent(struct pipeline *pipeline, struct due_range *range)
 uint32_t replay_ahead(const struct pipeline *pipeline, uint64_t now_ms)
 {
     const struct retries *retries = &pipeline->retries;
-    if (retries->replayed.were_dropped)
+    if (retries->replayed.were_dropped || retries->unsent.had_turn)
         return 0;
     uint64_t lasted_ms = now_ms - MIN(now_ms, retries->replayed.taken_ms);
     /* At most twice as many, because free slots take the first window at once. */
@@ -64,13 +64,15 @@ void replay_take_due(struct pipeline *pipeline, bool is_valid, const struct pref
                      uint32_t count, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
-    retries->replayed.count = 0;
-    retries->replayed.taken_ms = now_ms;
-    retries->replayed.were_dropped = false;
-    for (uint32_t i = 0; is_valid && i < count; i++)
-        retries->replayed.count += replay_takes_turns(pipeline, &messages[i]);
-    if (!retries->unsent.is_read)
+    retries->unsent.had_turn = retries->unsent.is_read;
+    if (!retries->unsent.is_read) {
+        retries->replayed.count = 0;
+        retries->replayed.taken_ms = now_ms;
+        retries->replayed.were_dropped = false;
+        for (uint32_t i = 0; is_valid && i < count; i++)
+            retries->replayed.count += replay_takes_turns(pipeline, &messages[i]);
         return;
+    }
     retries->unsent.is_read = false;
     /* Only an empty result ends the search, because messages that were found may be dropped
      * from memory before they are sent. */
