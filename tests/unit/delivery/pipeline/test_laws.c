@@ -278,6 +278,7 @@ static void check_limit(struct run *run)
 {
     double offered = run->trial.publish_ms == 0 ? full_rate(run) : 1000.0 / run->trial.publish_ms;
     double seconds = (double)phase_ms(run) / SECOND_MS;
+    bool rests = trial_pace_rests(&run->trial);
     (void)run_for(run, dice_between(&run->dice, 3 * MINUTE_MS, 4 * MINUTE_MS));
     check_diagnosis(run);
     /* Recovery needs a try for more twice a minute, however low the limit is. A quota gives no
@@ -310,6 +311,9 @@ static void check_limit(struct run *run)
      * counts as a near miss. */
     if (run->trouble == BUCKET && run->receiver.burst == 0 && delivered >= one_by_one)
         wanted = fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
+    /* An earlier trouble has switched throttling off. That too is a near miss, once it is over. */
+    if (rests && !trial_pace_rests(&run->trial))
+        refused = fmin(refused, refused_max * (100 + NEAR_MISS_PERCENT) / 100);
     expect_at_most(run, LIMIT, wanted, delivered);
     expect_at_most(run, REFUSALS, refused, refused_max);
     expect_at_most(run, TIME_OUTS, timed_out, 0.02 * delivered);
