@@ -53,15 +53,15 @@ def local_status(node, path, headers=None):
         return None
 
 
-@pytest.mark.parametrize(
-    "path, status",
-    [
-        ("tokens/gone", 401),
-        pytest.param("messages/1", 404, marks=pytest.mark.nightly),
-        pytest.param("topics/orders?force=true", 404, marks=pytest.mark.nightly),
-    ],
-)
-def test_a_killed_member_without_a_majority_remembers_a_deletion(cluster, path, status):
+def status_after_restart_alone(cluster, follower, headers=None):
+    time.sleep(3)  # Less than messages wait. Any read of the follower's store would commit it.
+    for node in (follower, *cluster.others(follower)):
+        node.kill()
+    follower.start(wait=False)
+    return wait_until(lambda: local_status(follower, "/api/messages/1", headers), "it is up")
+
+
+def test_a_killed_member_without_a_majority_remembers_a_revocation(cluster):
     def token(name, headers=None):
         made = leader.post("/api/tokens", {"name": name, "role": "admin"}, headers)
         return {"authorization": f"Bearer {made.json()['data']['token']}"}
@@ -77,12 +77,21 @@ def test_a_killed_member_without_a_majority_remembers_a_deletion(cluster, path, 
         lambda: b'"gone"' in follower.get("/api/tokens?consistency=local", headers=admin).body,
         "the token is committed",
     )
-    assert leader.delete(f"/api/{path}", headers=admin).status in (200, 204)
-    time.sleep(3)  # Less than messages wait. Any read of the follower's store would commit it.
-    for node in (follower, *cluster.others(follower)):
-        node.kill()
-    follower.start(wait=False)
-    assert wait_until(lambda: local_status(follower, "/api/messages/1", gone), "it is up") == status
+    assert leader.delete("/api/tokens/gone", headers=admin).status in (200, 204)
+    assert status_after_restart_alone(cluster, follower, gone) == 401
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("path", ["messages/1", "topics/orders?force=true"])
+def test_a_killed_member_without_a_majority_remembers_a_deletion(cluster, path):
+    """Without tokens, because a node that is cut off refuses those of the cluster."""
+    leader, follower = cluster.wait_leader(), cluster.followers()[0]
+    wait_level(leader)
+    leader.topic()
+    leader.publish("private")
+    wait_until(lambda: local_status(follower, "/api/messages/1") == 200, "the message is committed")
+    assert leader.delete(f"/api/{path}").status in (200, 204)
+    assert status_after_restart_alone(cluster, follower) == 404
 
 
 def test_many_keys_are_known_after_a_kill(node):
