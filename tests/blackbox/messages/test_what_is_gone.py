@@ -83,6 +83,8 @@ def test_a_replay_says_that_its_range_begins_before_the_oldest_message(node, rec
     node.publisher(receiver.url)
     assert removed_before(node) is None
     made = overflow(node)
+    # The quota would go on removing messages in the background, down to 80 %.
+    assert node.request("PATCH", "/api/topics/orders", {"max_backlog_bytes": None}).status == 200
     node.wait_backlog(1)
     oldest = node.get("/api/messages?order=oldest&limit=1").json()["data"][0]
     assert removed_before(node) == oldest["received_at"]
