@@ -2,7 +2,16 @@
 # shell, no package manager.
 # Building with --platform linux/arm64 on an emulated processor takes 15 to 40 minutes.
 ARG BASE=debian:trixie-slim
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+# Debian's GCC and CMake are too old.
+FROM $MICROMAMBA AS toolchain
+USER root
+COPY scripts/toolchain /
+RUN /toolchain /installed
+
 FROM $BASE AS build
+COPY --from=toolchain /installed /
 WORKDIR /postoffice
 COPY scripts/setup scripts/sources scripts/mirror scripts/
 RUN apt-get -qq update && apt-get -qq upgrade && scripts/setup build

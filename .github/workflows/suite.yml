@@ -33,10 +33,11 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
-      # For kubectl and helm.
+          node-version: 26
+      # For GCC, CMake, kubectl and helm.
       - run: apt-get -qq install --no-install-recommends curl bzip2
       - uses: mamba-org/setup-micromamba@v3
+      - run: scripts/toolchain
       - run: ${{ inputs.command }}
       - if: inputs.keep-packages
         uses: actions/upload-artifact@v6

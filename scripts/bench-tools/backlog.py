@@ -16,7 +16,7 @@ IN_FLIGHT = 64
 def build(place, name, *libraries):
     """Compiles a program of this folder for the run."""
     program, source = place / name, TOOLS / f"{name}.c"
-    flags = ["-std=gnu11", "-D_GNU_SOURCE", "-O2"]
+    flags = ["-std=gnu23", "-D_GNU_SOURCE", "-O2"]
     subprocess.run(["cc", *flags, "-o", program, source, *libraries], check=True)
     return program
 

@@ -7,7 +7,6 @@
  * Prints the same figures as figures.lua. */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-"""Both commands of README.md, word for word, on a Debian that has git and nothing else."""
+"""Both commands of README.md, word for word, on a Debian that has only git, GCC and CMake."""
 
 import contextlib
 import subprocess
@@ -26,6 +26,7 @@ def timed(what):
 def test_both_commands_pass(version, user, tmp_path, request):
     machine = CleanDebian(tmp_path, version, "git", *(["sudo"] if user != "root" else []))
     request.addfinalizer(machine.close)
+    subprocess.run([ROOT / "scripts/toolchain", machine.tree], check=True)
     subprocess.run(["git", "clone", "-q", "--bare", ROOT, machine.tree / "srv/git"], check=True)
     machine.run("git config --system safe.directory '*'")
     if user != "root":

@@ -12,6 +12,8 @@ from network import Network, run
 from node import ROOT, Node
 
 BASE = "docker.io/library/debian:trixie-slim"
+MICROMAMBA = "docker.io/mambaorg/micromamba:2"
+AUTHORITIES = "/etc/ssl/certs/ca-certificates.crt"
 # What a container runtime mounts; the root itself is read-only.
 ENTER = """
 cd "$0" && mkdir -p proc dev && mount --bind . . && cd "$0" &&
@@ -62,6 +64,9 @@ def image(tmp_path_factory):
     base = buildah("from", "scratch")
     buildah("add", base, folder / "base.tar", "/")
     buildah("commit", base, BASE)
+    buildah("add", base, shutil.which("micromamba"), "/bin/micromamba")
+    buildah("add", base, AUTHORITIES, AUTHORITIES)
+    buildah("commit", base, MICROMAMBA)
     source = folder / "source"
     run("git", "clone", "--quiet", str(ROOT), str(source))
     buildah(

@@ -25,7 +25,7 @@ def first(name):
 """
 STALL = 'raise TimeoutError("a stall")'
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sample NONE)
 add_custom_target(postoffice)
 """

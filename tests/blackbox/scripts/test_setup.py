@@ -134,8 +134,8 @@ def test_a_damaged_archive_is_downloaded_again(get, mirror, archives, tmp_path):
 
 # ---- scripts/setup and CMake ----
 
-PROGRAMS = """bash sh dirname sort id uname env cp sha256sum cc make cmake pkg-config patch tar gzip
-xz curl""".split()
+PROGRAMS = """bash sh dirname sort id uname env cp sha256sum cc ar make cmake pkg-config patch tar
+gzip xz curl""".split()
 
 
 class Machine:
@@ -250,6 +250,29 @@ def test_a_user_without_sudo_is_told_what_root_must_do(lacking):
     assert done.returncode == 1 and "As root, run: scripts/setup build" in done.stderr
 
 
+@pytest.mark.parametrize(
+    "name, says, told",
+    [
+        ("cc", "cc (Debian 12.2.0-14+deb12u1) 12.2.0", "cc 16 or later, and has found 12.2."),
+        ("cc", "cc (GCC) 9.5.0", "cc 16 or later, and has found 9.5."),
+        ("cmake", "cmake version 4.3.9", "cmake 4.4 or later, and has found 4.3."),
+        ("cmake", None, "cmake 4.4 or later, and has found none."),
+    ],
+)
+def test_an_old_or_missing_tool_is_named_before_anything_is_installed(lacking, name, says, told):
+    lacking.manager("apt-get")
+    lacking.program(name, f"echo '{says}'" if says else "exit 127")
+    done = lacking.setup()
+    assert done.returncode == 1 and told in done.stderr and "scripts/toolchain" in done.stderr
+    assert not (lacking.folder / "calls").exists()
+
+
+def test_a_later_cmake_is_accepted(lacking):
+    lacking.manager("apt-get")
+    lacking.program("cmake", "echo cmake version 4.10.0")
+    assert lacking.setup().returncode == 0
+
+
 def test_a_mac_is_sent_to_the_container(lacking):
     lacking.program("uname", "echo Darwin")
     done = lacking.setup()
@@ -276,7 +299,7 @@ def build(tmp_path, request):
     shutil.copy(ROOT / "scripts/run", tmp_path / "scripts")
     (tmp_path / "scripts/setup").symlink_to(shutil.which("true"))
     (tmp_path / "CMakeLists.txt").write_text(
-        "cmake_minimum_required(VERSION 3.25)\nproject(p C)\nadd_executable(postoffice main.c)\n"
+        "cmake_minimum_required(VERSION 4.4)\nproject(p C)\nadd_executable(postoffice main.c)\n"
     )
 
     def call(source):

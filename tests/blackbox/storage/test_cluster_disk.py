@@ -33,7 +33,7 @@ def shim(tmp_path_factory):
     if compiler is None:
         pytest.skip("no C compiler to build tests/blackbox/storage/faulty_disk.c with")
     subprocess.run(
-        [compiler, "-std=gnu11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-O2"]
+        [compiler, "-std=gnu23", "-D_GNU_SOURCE", "-shared", "-fPIC", "-O2"]
         + ["-o", library, SHIM],
         check=True,
     )
