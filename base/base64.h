@@ -6,8 +6,6 @@
 
 #include "base/codec.h"
 
-#include <stdbool.h>
-
 /* `to` has room for base64_size(text.length) bytes. False: it is no base64; then some of them may
  * have been written. */
 bool base64_decode(struct slice text, uint8_t *to, size_t *ret_length);

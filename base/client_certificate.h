@@ -17,8 +17,6 @@
 
 #include "base/memory.h"
 
-#include <stdbool.h>
-
 /* What may be shown of a certificate; borrows from its text. */
 struct client_certificate {
     struct slice subject; /* The subject, in the form of RFC 2253. */

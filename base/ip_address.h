@@ -4,7 +4,6 @@
 #ifndef POSTOFFICE_BASE_IP_ADDRESS_H
 #define POSTOFFICE_BASE_IP_ADDRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -5,6 +5,8 @@
 #include "base/json_scan.h"
 #include "base/utf8.h"
 
+#include <stdckdint.h>
+
 static uint32_t four_digits(const uint8_t *at)
 {
     uint32_t unit = 0;
@@ -177,8 +179,8 @@ bool json_value_u64(const struct json_value *value, uint64_t *ret_number)
     uint64_t number = 0;
     for (size_t i = 0; i < value->span.length; i++) {
         uint8_t byte = value->span.data[i];
-        if (byte < '0' || byte > '9' || __builtin_mul_overflow(number, 10u, &number) ||
-            __builtin_add_overflow(number, (uint64_t)(byte - '0'), &number))
+        if (byte < '0' || byte > '9' || ckd_mul(&number, number, 10u) ||
+            ckd_add(&number, number, (uint64_t)(byte - '0')))
             return false;
     }
     *ret_number = number;

@@ -9,7 +9,6 @@
 #ifndef POSTOFFICE_BASE_LOG_THROTTLE_H
 #define POSTOFFICE_BASE_LOG_THROTTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { LOG_THROTTLE_KINDS = 256 };

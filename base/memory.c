@@ -17,7 +17,7 @@ struct arena_block {
     struct arena_block *next;
     size_t used;
     size_t size;
-    _Alignas(16) uint8_t bytes[];
+    alignas(16) uint8_t bytes[];
 };
 
 static void *or_abort(void *pointer, size_t size)

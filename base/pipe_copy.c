@@ -48,7 +48,7 @@ static pthread_cond_t was_read = PTHREAD_COND_INITIALIZER;
 static struct copy *copies;
 static bool has_begun;
 static _Atomic bool has_ended;
-static _Thread_local bool is_patient;
+static thread_local bool is_patient;
 
 void pipe_copy_begin(bool is_first_start)
 {

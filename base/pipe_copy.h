@@ -10,8 +10,6 @@
 
 #include "base/error.h"
 
-#include <stdbool.h>
-
 /* Switches the copying of pipes on. With `is_first_start`, the calling thread waits for each new
  * pipe without a deadline, unless a signal to stop is pending. Call it before other threads read
  * files. */

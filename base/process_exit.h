@@ -7,7 +7,7 @@
 
 /* Flushes the streams and exits. It skips LeakSanitizer, which would report the callers' memory as
  * leaked whenever their pointers happen to be overwritten. */
-static inline _Noreturn void process_exit(int status)
+[[noreturn]] static inline void process_exit(int status)
 {
     fflush(NULL);
     _exit(status);

@@ -1,6 +1,7 @@
 #include "quantity.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -71,8 +72,7 @@ static bool take_digits(const char **at, unsigned most, uint64_t *ret_number, un
     unsigned count = 0;
     for (; isdigit((unsigned char)**at); ++*at, count++) {
         uint64_t digit = (uint64_t)(**at - '0');
-        if (count == most || __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, digit, &number))
+        if (count == most || ckd_mul(&number, number, 10) || ckd_add(&number, number, digit))
             return false;
     }
     *ret_number = number;
@@ -112,10 +112,8 @@ static bool take_part(const char **at, const struct named_factor *factors, bool 
     }
     *at += strspn(*at, " ");
     uint64_t factor = take_factor(at, factors, any_case);
-    return factor != 0 && fraction * factor % scale == 0 &&
-           !__builtin_mul_overflow(whole, factor, &whole) &&
-           !__builtin_add_overflow(*sum, whole, sum) &&
-           !__builtin_add_overflow(*sum, fraction * factor / scale, sum);
+    return factor != 0 && fraction * factor % scale == 0 && !ckd_mul(&whole, whole, factor) &&
+           !ckd_add(sum, *sum, whole) && !ckd_add(sum, *sum, fraction * factor / scale);
 }
 
 bool quantity_parse(const char *text, enum quantity_unit unit, uint64_t *ret_number)

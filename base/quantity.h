@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_BASE_QUANTITY_H
 #define POSTOFFICE_BASE_QUANTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum quantity_unit {

@@ -9,7 +9,6 @@
 #include "base/list.h"
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct queue_item {

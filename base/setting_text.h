@@ -6,8 +6,6 @@
 #ifndef POSTOFFICE_BASE_SETTING_TEXT_H
 #define POSTOFFICE_BASE_SETTING_TEXT_H
 
-#include <stdbool.h>
-
 /* Returns the value without surrounding white space and quotes, and a path with `~` expanded to
  * $HOME. The result is `text` itself, or lives as long as the process. */
 const char *setting_text_clean(const char *text, bool path);

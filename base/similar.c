@@ -1,6 +1,5 @@
 #include "similar.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -5,7 +5,6 @@
 #ifndef POSTOFFICE_BASE_SLICE_H
 #define POSTOFFICE_BASE_SLICE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_BASE_TIMER_HEAP_H
 #define POSTOFFICE_BASE_TIMER_HEAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Zero-initialised: not set. */

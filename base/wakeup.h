@@ -8,7 +8,6 @@
 #define POSTOFFICE_BASE_WAKEUP_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <uv.h>
 
 struct wakeup {

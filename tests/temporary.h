@@ -3,7 +3,6 @@
 #ifndef POSTOFFICE_TESTS_TEMPORARY_H
 #define POSTOFFICE_TESTS_TEMPORARY_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

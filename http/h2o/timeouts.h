@@ -11,7 +11,6 @@
 #ifndef POSTOFFICE_HTTP_TIMEOUTS_H
 #define POSTOFFICE_HTTP_TIMEOUTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

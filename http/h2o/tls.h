@@ -8,7 +8,6 @@
 #include "base/error.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 

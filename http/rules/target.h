@@ -15,8 +15,6 @@
 #include "base/slice.h"
 #include "storage/model/target_place.h"
 
-#include <stdbool.h>
-
 struct target {
     struct slice url;
     struct slice credentials; /* USER:PASSWORD, or empty. */

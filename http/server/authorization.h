@@ -7,8 +7,6 @@
 #include "base/memory.h"
 #include "base/slice.h"
 
-#include <stdbool.h>
-
 /* Returns false, and leaves *ret_token alone, for another scheme or a value longer than
  * BOUND_TOKEN_HEADER. The token borrows from the value, or lives in the arena. */
 bool authorization_token(struct slice value, struct arena *arena, struct slice *ret_token);

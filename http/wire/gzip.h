@@ -4,8 +4,6 @@
 
 #include "base/codec.h"
 
-#include <stdbool.h>
-
 /* A compressor that can be reused. Setting up its 256 KiB takes longer than compressing a small
  * answer. */
 struct gzip;

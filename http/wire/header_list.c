@@ -2,6 +2,8 @@
 
 #include "base/slice_parse.h"
 
+#include <stdckdint.h>
+
 struct slice header_list_next(struct slice *list)
 {
     return slice_trim(slice_take_until(list, ','));
@@ -28,8 +30,7 @@ bool header_number(struct slice *text, uint64_t *ret_number)
     uint64_t number = 0;
     size_t length = 0;
     for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9; length++)
-        if (__builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text->data[length] - '0', &number))
+        if (ckd_mul(&number, number, 10) || ckd_add(&number, number, text->data[length] - '0'))
             return false;
     *ret_number = number;
     *text = slice_after(*text, length);

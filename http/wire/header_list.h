@@ -5,8 +5,6 @@
 
 #include "base/slice.h"
 
-#include <stdbool.h>
-
 /* Removes the next element from the list, and returns it trimmed. An element that contains a comma
  * is returned in parts. */
 struct slice header_list_next(struct slice *list);

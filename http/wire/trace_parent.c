@@ -2,8 +2,6 @@
 
 #include "base/hex.h"
 
-#include <stdbool.h>
-
 enum {
     TRACE_AT = 3,
     TRACE_DIGITS = 32,

@@ -11,8 +11,6 @@
 #ifndef POSTOFFICE_RAFT_MEMBER_STATE_H
 #define POSTOFFICE_RAFT_MEMBER_STATE_H
 
-#include <stdbool.h>
-
 enum member_state {
     /* States in which the node has no open log: */
     MEMBER_BOOTSTRAPPING, /* The node waits for the other initial members (bootstrap.h). */

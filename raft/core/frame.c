@@ -10,9 +10,9 @@
 #include <xxhash.h>
 
 enum { FRAME_MAGIC = 0x46534f50 /* "POSF" */ };
-_Static_assert((int)FRAME_REQUEST == (int)RAFT_TIMEOUT_NOW + 1, "our own types follow libraft's");
-_Static_assert(BOUND_APPEND_BYTES <= BOUND_ENTRY_BYTES_MAX,
-               "several entries are never larger than the largest one");
+static_assert((int)FRAME_REQUEST == (int)RAFT_TIMEOUT_NOW + 1, "our own types follow libraft's");
+static_assert(BOUND_APPEND_BYTES <= BOUND_ENTRY_BYTES_MAX,
+              "several entries are never larger than the largest one");
 
 static const struct frame_format *format_of(unsigned type)
 {

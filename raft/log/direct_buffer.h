@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_RAFT_DIRECT_BUFFER_H
 #define POSTOFFICE_RAFT_DIRECT_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

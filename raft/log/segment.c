@@ -29,8 +29,8 @@ enum {
     HEADER_SIGN = 52,
     FLAG_ENDS_BATCH = 1,
 };
-_Static_assert(HEADER_SIGN + 4 == RECORD_HEADER, "the fields fill the header");
-_Static_assert(RECORD_HEADER % RECORD_ALIGNMENT == 0, "payloads are aligned");
+static_assert(HEADER_SIGN + 4 == RECORD_HEADER, "the fields fill the header");
+static_assert(RECORD_HEADER % RECORD_ALIGNMENT == 0, "payloads are aligned");
 
 static const uint8_t magic[8] = {'P', 'O', 'S', 'T', 'L', 'O', 'G', '\n'};
 static const uint8_t sign[4] = {'P', 'O', 'S', 'R'};

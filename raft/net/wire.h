@@ -10,8 +10,6 @@
 #include "base/slice.h"
 #include "raft/net/secure.h"
 
-#include <stdbool.h>
-
 enum { WIRE_SILENCE_S = 30 };
 
 struct wire {

@@ -7,7 +7,6 @@
 #ifndef POSTOFFICE_API_SEARCH_THROTTLE_H
 #define POSTOFFICE_API_SEARCH_THROTTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct search_throttle {

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +15,7 @@
 
 /* Maximum length of the path: the names in the directory must fit, too. */
 enum { PATH_BYTES = 4000 };
-_Static_assert(PATH_BYTES + 64 <= PATH_MAX, "the names in it have room");
+static_assert(PATH_BYTES + 64 <= PATH_MAX, "the names in it have room");
 
 static int sync_directory(const char *path, struct error *error)
 {

@@ -12,7 +12,6 @@
 #include "base/slice.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Parses one JSON value, or returns NULL. `error` may be NULL; it names the line and column.
  * `unique` refuses duplicate names in an object; otherwise the last one counts. */

@@ -15,8 +15,6 @@
 #include "base/list.h"
 #include "base/table.h"
 
-#include <stdbool.h>
-
 enum {
     MESSAGE_EVENTS_REST_MS = 250,
     /* Limit for all topics together: MAX events within SPAN_MS. */

@@ -13,7 +13,6 @@
 #ifndef POSTOFFICE_JOIN_IN_PLACE_H
 #define POSTOFFICE_JOIN_IN_PLACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The identity of a member's state. It is zeroed if there is no state, or it cannot be read. */

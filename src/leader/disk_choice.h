@@ -11,7 +11,6 @@
 #ifndef POSTOFFICE_LEADER_DISK_CHOICE_H
 #define POSTOFFICE_LEADER_DISK_CHOICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct disk_voter {

@@ -97,7 +97,7 @@ static void raise_on_return(int number)
 
 static void on_crash(int number, siginfo_t *info, void *context)
 {
-    static _Thread_local volatile sig_atomic_t crashed_first;
+    static thread_local volatile sig_atomic_t crashed_first;
     int none = 0;
     stack_trace_recover();
     if (atomic_compare_exchange_strong(&first_signal, &none, number)) {

@@ -3,8 +3,6 @@
 #ifndef POSTOFFICE_PROCESS_RESTART_H
 #define POSTOFFICE_PROCESS_RESTART_H
 
-#include <stdbool.h>
-
 /* Saves the arguments of main(), before anything changes them. */
 void process_save_arguments(int argc, char **argv);
 /* Replaces the handlers of the stop and reload signals, so that they stay pending for the restarted

@@ -56,7 +56,7 @@ static void *run_thread(void *taken)
 int pthread_create(pthread_t *thread, const pthread_attr_t *attr, void *(*routine)(void *),
                    void *arg)
 {
-    __typeof__(pthread_create) *create = dlsym(RTLD_NEXT, "pthread_create");
+    typeof(pthread_create) *create = dlsym(RTLD_NEXT, "pthread_create");
     struct start *start = malloc(sizeof *start);
     if (start == NULL)
         return EAGAIN;

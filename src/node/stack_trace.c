@@ -1,7 +1,6 @@
 #include "stack_trace.h"
 
 #include <setjmp.h>
-#include <stdbool.h>
 
 /* musl has no unwinder, so a trace has only its first frame there. */
 #ifdef __GLIBC__
@@ -15,7 +14,7 @@ enum { FOUND_MAX = STACK_TRACE_FRAMES + 8 };
 
 static void *found[FOUND_MAX];
 static sigjmp_buf way_back;
-static _Thread_local volatile sig_atomic_t unwinding;
+static thread_local volatile sig_atomic_t unwinding;
 
 static uintptr_t instruction(const mcontext_t *registers)
 {

@@ -3,7 +3,6 @@
 #ifndef POSTOFFICE_UNKNOWN_VARIABLES_H
 #define POSTOFFICE_UNKNOWN_VARIABLES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Calls found() for each variable whose name begins with POSTOFFICE_ and is neither in `known`

@@ -14,7 +14,6 @@
 #ifndef POSTOFFICE_REPLICATION_READ_INDEX_H
 #define POSTOFFICE_REPLICATION_READ_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The least time between two requests for the leader's applied index. */

@@ -13,7 +13,6 @@
 #include "storage/db/schema.h"
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 /* The damage that was found in one store. A zeroed struct means none. */
 struct damage {

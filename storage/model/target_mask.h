@@ -6,8 +6,6 @@
 #include "base/memory.h"
 #include "base/slice.h"
 
-#include <stdbool.h>
-
 /* Returns the URL with a mask in place of its path and query. The mask is "***-" and a fingerprint,
  * which distinguishes the targets of one host. The fingerprint is the beginning of the SHA-256 of
  * target_place(). A URL that is already masked stays as it is. */

@@ -9,8 +9,6 @@
 #include "base/memory.h"
 #include "base/slice.h"
 
-#include <stdbool.h>
-
 /* Returns the URL's normal form, its *place*. Two URLs have the same one exactly if they lead to
  * the same place. The URL must come from target_read() (http/rules/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);

@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_STORAGE_HINT_FILTER_H
 #define POSTOFFICE_STORAGE_HINT_FILTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

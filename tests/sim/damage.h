@@ -7,8 +7,6 @@
 #include "base/error.h"
 #include "raft/core/entry.h"
 
-#include <stdbool.h>
-
 struct node;
 
 enum damage {

@@ -3,7 +3,6 @@
 #define POSTOFFICE_TESTS_SIM_DICE_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct dice {

@@ -14,8 +14,6 @@
 #include "raft/core/entry.h"
 #include "timeline.h"
 
-#include <stdbool.h>
-
 struct node;
 
 /* Entries by index; those up to `base` are gone. */

@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_TESTS_SIM_MEMBERS_H
 #define POSTOFFICE_TESTS_SIM_MEMBERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct node;

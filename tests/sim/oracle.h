@@ -27,7 +27,6 @@
 #include "raft/core/entry.h"
 
 #include <raft.h>
-#include <stdbool.h>
 
 struct node;
 struct world;

@@ -6,7 +6,6 @@
 #include "mutants.h"
 #include "storage/model/command.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim_options {

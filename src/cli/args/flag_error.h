@@ -6,6 +6,6 @@
 
 /* Prints the reason and exits with status 2. `words` is the command line, ending with NULL, and
  * `next` is the index that the parser would read next. */
-_Noreturn void flag_error(const struct invocation *invocation, char *const *words, int next);
+[[noreturn]] void flag_error(const struct invocation *invocation, char *const *words, int next);
 
 #endif

@@ -70,7 +70,7 @@ bool flag_of_member(const struct invocation *invocation, struct slice member, st
 bool is_number(const char *text);
 
 /* Prints "postoffice topic create: MESSAGE" and how to get help, then exits with status 2. */
-_Noreturn void usage_error(const struct invocation *invocation, const char *format, ...)
+[[noreturn]] void usage_error(const struct invocation *invocation, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Flushes standard output. Returns false if output was lost, and reports that once. */

@@ -4,7 +4,6 @@
 #define POSTOFFICE_CLI_MEMBER_NOTES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Prints the notes for the data of GET /api/cluster, or nothing if all members are healthy.
  * With `only_progress` it leaves the problems to the list of troubles. */

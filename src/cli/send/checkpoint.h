@@ -11,7 +11,6 @@
 
 #include "base/error.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The size of a key prefix with its NUL. It leaves room to append ":LINE:n". */

@@ -6,8 +6,6 @@
 #ifndef POSTOFFICE_CLI_INTERRUPT_H
 #define POSTOFFICE_CLI_INTERRUPT_H
 
-#include <stdbool.h>
-
 /* Catches both signals, unless the parent process ignores them. A signal ends a sleep or a
  * poll early. */
 void interrupt_catch(void);

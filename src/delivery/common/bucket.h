@@ -7,7 +7,6 @@
 #ifndef POSTOFFICE_DELIVERY_BUCKET_H
 #define POSTOFFICE_DELIVERY_BUCKET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Zero-initialised: no limit. */

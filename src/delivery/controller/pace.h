@@ -27,7 +27,6 @@
 #ifndef POSTOFFICE_DELIVERY_PACE_H
 #define POSTOFFICE_DELIVERY_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A zero-initialised pace does not limit requests. */

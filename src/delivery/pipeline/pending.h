@@ -8,7 +8,6 @@
 #define POSTOFFICE_DELIVERY_PENDING_H
 
 #include <assert.h>
-#include <stdbool.h>
 
 /* Zero-initialised: PENDING_IDLE. */
 struct pending {

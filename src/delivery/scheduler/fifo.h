@@ -5,8 +5,6 @@
 
 #include "base/list.h"
 
-#include <stdbool.h>
-
 /* Zero-initialised: not queued. Stands in one queue at a time. */
 struct fifo_entry {
     TAILQ_ENTRY(fifo_entry) link;

@@ -10,7 +10,6 @@
 #ifndef POSTOFFICE_TARGETS_CLOSINGS_H
 #define POSTOFFICE_TARGETS_CLOSINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TLS_CLOSINGS_PER_SECOND = 40 };

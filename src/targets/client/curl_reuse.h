@@ -6,8 +6,6 @@
 #ifndef POSTOFFICE_TARGETS_CURL_REUSE_H
 #define POSTOFFICE_TARGETS_CURL_REUSE_H
 
-#include <stdbool.h>
-
 bool curl_reuse_is_safe(void);
 
 #endif

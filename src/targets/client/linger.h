@@ -41,7 +41,6 @@
 #ifndef POSTOFFICE_TARGETS_LINGER_H
 #define POSTOFFICE_TARGETS_LINGER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,7 +7,6 @@
 #ifndef POSTOFFICE_TARGETS_PROGRESS_H
 #define POSTOFFICE_TARGETS_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* After this time, progress no longer extends the timeout. A peer that takes a byte now and

@@ -10,7 +10,6 @@
 #ifndef POSTOFFICE_TARGETS_REUSE_H
 #define POSTOFFICE_TARGETS_REUSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

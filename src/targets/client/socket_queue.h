@@ -6,7 +6,6 @@
 #ifndef POSTOFFICE_TARGETS_SOCKET_QUEUE_H
 #define POSTOFFICE_TARGETS_SOCKET_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -71,7 +71,7 @@ WRAP(int, disk_write,
      (file, bytes, length, offset, name, error))
 
 /* Each of the hundreds of runs would otherwise write a segment of 64 MiB. */
-__typeof__(cluster_dir_create) __real_cluster_dir_create, __wrap_cluster_dir_create;
+typeof(cluster_dir_create) __real_cluster_dir_create, __wrap_cluster_dir_create;
 int __wrap_cluster_dir_create(const char *directory, const struct cluster_dir_seed *seed,
                               struct error *error)
 {

@@ -311,7 +311,7 @@ static void test_a_scan_of_larger_pages_seldom_waits(void **state)
 /* The kernel aligns a map only to its own pages. */
 static void test_a_map_of_larger_pages_is_located_at_any_alignment(void **state)
 {
-    static _Alignas(PAGE) uint8_t memory[2 * LARGER_PAGE];
+    static alignas(PAGE) uint8_t memory[2 * LARGER_PAGE];
     struct transaction transaction;
     MDB_cursor *cursor;
     MDB_val name;
