@@ -37,7 +37,7 @@ function Copying(props: { member: Member }) {
 function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) | undefined }) {
     const { member, cluster } = props
     const part = partOf(member, cluster.leader !== null)
-    const disk = member.disk ?? null
+    const { disk } = member
     const used = disk === null ? 0 : disk.total - disk.free
     const missing = member.state === 'unreachable'
     return (
