@@ -8,8 +8,8 @@ import { copyFile, mkdir, readFile, readdir, writeFile } from 'node:fs/promises'
 import { createServer, request } from 'node:http'
 import { gzipSync } from 'node:zlib'
 
-const here = new URL('.', import.meta.url).pathname
-const dist = `${here}dist`
+const here = import.meta.dirname
+const dist = `${here}/dist`
 const limitBytes = 165_000 // Of all files together, compressed.
 const licensed = [
     'preact',
@@ -36,16 +36,16 @@ const options = {
 
 async function copyFiles() {
     await mkdir(dist, { recursive: true })
-    await copyFile(`${here}src/index.html`, `${dist}/index.html`)
-    await copyFile(`${here}src/icon.svg`, `${dist}/icon.svg`)
+    await copyFile(`${here}/src/index.html`, `${dist}/index.html`)
+    await copyFile(`${here}/src/icon.svg`, `${dist}/icon.svg`)
     await copyFile(
-        `${here}node_modules/@fontsource-variable/source-sans-3/files/` +
+        `${here}/node_modules/@fontsource-variable/source-sans-3/files/` +
             'source-sans-3-latin-wght-normal.woff2',
         `${dist}/source-sans-3.woff2`,
     )
     const texts = await Promise.all(
         licensed.map(async (name) => {
-            const folder = `${here}node_modules/${name}`
+            const folder = `${here}/node_modules/${name}`
             const { version, license } = JSON.parse(
                 await readFile(`${folder}/package.json`, 'utf8'),
             )

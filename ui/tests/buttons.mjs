@@ -1,6 +1,6 @@
 /* Finds the buttons in src/ that no test has pressed. For that, pages get a script that is built
  * from src/ with marked-jsx.mjs, in place of the one in the program. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { build } from 'esbuild'
 
 const ui = new URL('..', import.meta.url).pathname
@@ -20,7 +20,7 @@ export async function markButtons() {
         loader: { '.css': 'empty' },
         write: false,
     })
-    script = Buffer.from(outputFiles[0].contents).toString('base64')
+    script = outputFiles[0].contents.toBase64()
 }
 
 export async function watchButtons(page) {
@@ -43,17 +43,10 @@ export function savePressed(folder) {
     writeFileSync(`${folder}/${process.pid}`, JSON.stringify([...pressed]))
 }
 
-function sources(folder) {
-    return readdirSync(ui + folder, { withFileTypes: true }).flatMap((entry) => {
-        const path = `${folder}/${entry.name}`
-        return entry.isDirectory() ? sources(path) : path.endsWith('.tsx') ? [path] : []
-    })
-}
-
 /** Returns the places of all buttons, such as src/keys.tsx:100, and of those that no file in `folder` has. */
 export function buttons(folder) {
     const saved = readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(`${folder}/${name}`, 'utf8')))
-    const all = sources('src').flatMap((path) => {
+    const all = globSync('src/**/*.tsx', { cwd: ui }).sort().flatMap((path) => {
         const text = readFileSync(ui + path, 'utf8')
         // In useState<Copy>, the name is a type.
         const found = text.matchAll(/(?<!\buse\w+)<(button|ActionButton|ActionDialog|Copy)\b|<a\s[^>]*class="button/g)

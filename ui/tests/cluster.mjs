@@ -9,8 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-const here = new URL('.', import.meta.url).pathname
-export const program = process.env.POSTOFFICE_BINARY ?? join(here, '../../build/postoffice')
+export const program = process.env.POSTOFFICE_BINARY ?? join(import.meta.dirname, '../../build/postoffice')
 
 // A node takes settings from its environment: not those of whoever runs tests.
 const environment = Object.fromEntries(

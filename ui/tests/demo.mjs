@@ -2,7 +2,6 @@
  * one paused, one throttled and one too slow, and some dead letters.
  *
  *     node tests/demo.mjs        starts it and prints its address */
-import { pathToFileURL } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster, Receiver, until } from './cluster.mjs'
 
@@ -103,7 +102,7 @@ export async function fill(cluster, receiver, { stuck = 1200, dead = 188 } = {})
     return made
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1]).href) {
+if (import.meta.main) {
     const receiver = await new Receiver().start(80)
     const cluster = await new Cluster(3, ['--cluster-name=production']).start()
     const stop = () =>

@@ -1,7 +1,6 @@
 /* Limits of topics and of the store: pages say what is near its limit, and what that causes. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { until } from '../cluster.mjs'
 import { open, press, says, startCluster } from '../world.mjs'
 
@@ -67,7 +66,7 @@ test('the cluster page shows the store against its limit', async (t) => {
 })
 
 test('the cluster page shows the key for stored secrets', async (t) => {
-    const key = fileURLToPath(new URL('../../../tests/blackbox/harness/secrets.key', import.meta.url))
+    const key = `${import.meta.dirname}/../../../tests/blackbox/harness/secrets.key`
     const { cluster } = await startCluster(1, [`--secrets-key-file=${key}`])
     const page = await open(t, cluster.nodes[0].url, 'cluster')
     await says(page, /Id of the key\s*a27a3497a67f2b07\s*Still to convert\s*0\srecords/)

@@ -39,8 +39,7 @@ test('dead letters are sent again, and that is stopped', async (t) => {
     await says(dialog, /200 OK/)
 
     // Its target holds an answer back: until then it runs, and can be stopped.
-    let release
-    const held = new Promise((done) => (release = done))
+    const { promise: held, resolve: release } = Promise.withResolvers()
     receiver.answers.set('/again', () => ({ status: 200, after: held }))
     await press(page, /^Send \d+ again$/)
     await press(page, 'Cancel replay')

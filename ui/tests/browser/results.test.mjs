@@ -51,8 +51,8 @@ test('a cancelled replay counts on until its requests have ended', async (t) => 
     const { receiver, url, id, publish, has } = await line('cancelled', { max_in_flight: 2 })
     for (let count = 0; count < 6; count++) await publish()
     await has('delivered', 6)
-    let release
-    receiver.answer('/cancelled', 200, '', { after: new Promise((done) => (release = done)) })
+    const { promise: held, resolve: release } = Promise.withResolvers()
+    receiver.answer('/cancelled', 200, '', { after: held })
     const again = () => receiver.got.filter(({ path }) => path === '/cancelled').length - 6
     const page = await open(t, url, `publishers/${id}/replay`)
     await press(page, 'Count messages…')

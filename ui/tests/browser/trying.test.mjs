@@ -54,8 +54,7 @@ test('a test opens with the sample, and is filled on request from the newest mes
 test('a test opens filled if a template needs values, and shows that it is loading', async (t) => {
     const { id, visit, got } = await prepare('keyed', ['"key":"k7","payload":1'], { from_now: true, path_template: '/{{/key}}' })
     const page = await visit(t, `publishers/${id}`)
-    let release
-    const held = new Promise((done) => (release = done))
+    const { promise: held, resolve: release } = Promise.withResolvers()
     await page.route('**/preview', (route) => held.then(() => route.continue()))
     await press(page, 'Test…')
     await says(page, 'Loading the message…')
