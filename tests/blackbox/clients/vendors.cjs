@@ -10,6 +10,7 @@ const { Signature } = require('@hubspot/api-client/lib/src/utils/signature')
 const { LinearWebhookClient } = require('@linear/sdk/webhooks')
 const { Mux } = require('@mux/mux-node')
 const notion = require('@notionhq/client')
+const github = require(`${process.env.NODE_PATH}/@octokit/webhooks-methods/dist-node/index.js`) // Exported only to import.
 const { Paddle } = require('@paddle/paddle-node-sdk')
 const { shopifyApi } = require('@shopify/shopify-api')
 const { isValidSlackRequest } = require('@slack/bolt/dist/receivers/verify-request')
@@ -20,7 +21,6 @@ const { Resend } = require('resend')
 const { WebhooksHelper } = require('square')
 const { Webhook } = require('standardwebhooks')
 const stripe = require('stripe')
-const github = import(`${process.env.NODE_PATH}/@octokit/webhooks-methods/dist-node/index.js`)
 
 const shopify = shopifyApi({
     apiKey: 'key',
@@ -35,7 +35,7 @@ const zoom = (body, headers) => new AwsLambdaReceiver({ webhooksSecretToken: sec
 // Each refuses by returning false, or by throwing.
 const judges = {
     clerk: async (body, headers) => !!(await clerk.verifyWebhook(asRequest(body, headers), { signingSecret: secret })),
-    github: async (body, headers) => (await github).verify(secret, body, headers['x-hub-signature-256']),
+    github: (body, headers) => github.verify(secret, body, headers['x-hub-signature-256']),
     hubspot: (body, headers) =>
         Signature.isValid({
             signatureVersion: 'v3',
