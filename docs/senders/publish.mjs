@@ -1,7 +1,6 @@
-// Publishes each line of standard input once, although nodes fail. Needs Node.js 18.
+// Publishes each line of standard input once, although nodes fail. Needs Node.js 26.
 //
 //     POSTOFFICE_URL=http://a:4000,http://b:4000,http://c:4000 node publish.mjs orders
-import { randomUUID } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -38,5 +37,5 @@ async function publish(topic, payload, key) {
 for await (const line of createInterface({ input: process.stdin })) {
     if (line.trim() === '') continue
     // A key from your data, such as "order-42-paid", also survives a restart of this program.
-    console.log(await publish(process.argv[2], line, randomUUID()))
+    console.log(await publish(process.argv[2], line, crypto.randomUUID()))
 }
