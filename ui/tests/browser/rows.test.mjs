@@ -175,6 +175,11 @@ const subjects = {
                 await post(at, 'cluster/transfer', { to })
                 return (await at.cluster.leader()) === to - 1
             })
+            // A leader appears in the history a moment after it begins to lead.
+            await until('the history names it', async () => {
+                const { data } = await at.cluster.api('GET', '/api/history?type=leader')
+                return data[0].node === (await at.cluster.leader()) + 1
+            })
         },
         lists: [{ address: 'cluster', rows: section('leaders'), number: null, size: 10, rest: 'the last 10' }],
     },
