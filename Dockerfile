@@ -2,7 +2,7 @@
 # shell, no package manager.
 # Building with --platform linux/arm64 on an emulated processor takes 15 to 40 minutes.
 ARG BASE=debian:trixie-slim
-ARG MICROMAMBA=mambaorg/micromamba:2
+ARG MICROMAMBA=docker.io/mambaorg/micromamba:2
 
 # Debian's GCC and CMake are too old.
 FROM $MICROMAMBA AS toolchain

@@ -26,7 +26,8 @@ jobs:
       # The tests make network namespaces and mount file systems.
       options: --privileged --init --volume /dev:/dev
     steps:
-      - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates
+      # Node.js needs libatomic1.
+      - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates libatomic1
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0

@@ -87,6 +87,7 @@ def test_each_program_is_hardened_and_its_crash_leads_to_the_source(form, new_no
     (program,) = root.glob("usr/local/bin/postoffice" if form == "image" else "*/bin/postoffice")
     assert_hardened(program)
     assert ".debug_info" not in readelf("--sections", program)
+    assert form == "archive" or "PATH)" not in readelf("--dynamic", program)
     (own_symbols,) = symbols.glob(f"*/{form.replace('archive', 'deb12')}.debug")
     assert_compiled_with_protection(own_symbols)
 
