@@ -87,9 +87,8 @@ static void expect_hash(struct fixture *fixture, struct state_hash hash, enum da
 }
 
 /* Calls the function at the end of each history. */
-static void with_histories(void (*check)(struct trial *trial))
+static void with_histories_of(uint64_t seed, void (*check)(struct trial *trial))
 {
-    uint64_t seed = random_seed(38);
     struct trial *trial = memory_new(sizeof *trial);
     char words[200];
     for (uint64_t history = 0; history < HISTORIES; history++) {
@@ -104,6 +103,11 @@ static void with_histories(void (*check)(struct trial *trial))
         trial_close(trial);
     }
     free(trial);
+}
+
+static void with_histories(void (*check)(struct trial *trial))
+{
+    with_histories_of(random_seed(38), check);
 }
 
 /* ---- Nothing is lost ---- */
@@ -125,6 +129,13 @@ static void test_one_wrong_bit_is_corrected(void **state)
 {
     (void)state;
     with_histories(repair_each_bit);
+}
+
+/* This history ends before a deleted publisher is purged, one of whose deliveries has DUE_BEHIND. */
+static void test_the_rows_of_a_deleted_publisher_stay_for_its_purge(void **state)
+{
+    (void)state;
+    with_histories_of(135248077, repair_each_bit);
 }
 
 static void repair_each_index(struct trial *trial)
@@ -332,6 +343,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_wrong_bit_is_corrected),
+        cmocka_unit_test(test_the_rows_of_a_deleted_publisher_stay_for_its_purge),
         cmocka_unit_test(test_an_index_is_derived_again),
         cmocka_unit_test(test_no_delivery_is_lost_with_another_record),
         cmocka_unit_test(test_a_batch_behind_a_blocking_message_is_flagged_when_progress_is_lost),
