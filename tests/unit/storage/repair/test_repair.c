@@ -138,14 +138,37 @@ static void test_the_rows_of_a_deleted_publisher_stay_for_its_purge(void **state
     with_histories_of(135248077, repair_each_bit);
 }
 
+/* A lifted cancellation is kept in an index, and no other record tells of it. */
+static uint32_t lifted_cancellations(struct fixture *fixture)
+{
+    struct view *view = look(fixture);
+    struct cursor cursor = {0};
+    uint32_t count = 0;
+    struct key first = key_of_u32(0);
+    int rc = cursor_open_at(&view->transaction, DATABASE_DELIVERY_STATE, key_slice(&first), &cursor,
+                            NULL);
+    for (; rc == 0; rc = cursor_next(&cursor, NULL))
+        count += cursor.key.data[sizeof(uint32_t)] == DELIVERY_PENDING;
+    assert_int_equal(rc, ERR_END);
+    cursor_close(&cursor);
+    view_end(view);
+    return count;
+}
+
 static void repair_each_index(struct trial *trial)
 {
     trial_purge(trial); /* The indexes of what was deleted are not derived again. */
+    uint32_t lifted = lifted_cancellations(&trial->first);
     for (size_t i = 0; i < sizeof derived / sizeof *derived; i++) {
         struct state_hash hash = store_state_hash(trial->first.store);
         if (!harm(trial, derived[i], FIXTURE_ONE_BYTE))
             continue;
         assert_int_equal(repair(&trial->first).deleted, 1);
+        if (derived[i] == DATABASE_DELIVERY_STATE &&
+            lifted_cancellations(&trial->first) + 1 == lifted) {
+            expect_sound(&trial->first);
+            return;
+        }
         /* These runs come back in other pieces, and `kidx` with all messages that have a key. */
         if (derived[i] == DATABASE_LOG || derived[i] == DATABASE_GONE ||
             derived[i] == DATABASE_KEY_INDEX)
