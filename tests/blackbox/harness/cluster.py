@@ -18,6 +18,19 @@ PATIENT = ("--election-timeout-ms=3000", "--heartbeat-ms=100")
 TIMES = () if DEFAULTS else PATIENT
 
 
+@contextlib.contextmanager
+def killed(nodes):
+    """Kills them at once, and waits for them only afterwards. On a busy machine, a killed process
+    can take seconds to end, which is long enough for an election."""
+    for node in nodes:
+        node.process.kill()
+    try:
+        yield
+    finally:
+        for node in nodes:
+            node.kill()
+
+
 class Cluster:
     def __init__(self, *flags, size=3, make=Node):
         """`make(number, *flags)` gives the node of that id, if not Node."""
