@@ -47,7 +47,7 @@ def test_both_commands_pass(version, user, tmp_path, request):
     machine.first_message("postoffice serve", program="postoffice")
     if (version, user) == (13, "root"):
         machine.run(
-            "apt-get -qq install python3-h2 iproute2; cd postoffice; "
+            "apt-get -qq install python3-h2 iproute2 nginx-light; cd postoffice; "
             "POSTOFFICE_BINARY=$PWD/build/postoffice "
             "/usr/bin/python3 -m pytest -q -n 4 -m libraries tests/blackbox"
         )
