@@ -9,9 +9,17 @@
 #include <stdint.h>
 #include <string.h>
 
+/* Lets the sanitizer report a read past a slice, even inside the buffer that holds it. Other builds
+ * do without, because _FORTIFY_SOURCE would abort where a function reads the NUL behind a slice. */
+#if __has_feature(address_sanitizer)
+#define SLICE_COUNTED __attribute__((counted_by(length)))
+#else
+#define SLICE_COUNTED
+#endif
+
 struct slice {
-    const uint8_t *data; /* May be NULL when length is 0. */
-    size_t length;       /* Bytes. */
+    const uint8_t *data SLICE_COUNTED; /* May be NULL when length is 0. */
+    size_t length;                     /* Bytes. */
 };
 
 static inline struct slice slice_of(const void *data, size_t length)
