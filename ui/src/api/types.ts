@@ -812,7 +812,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent. That happens only behind a message that is still pending, at a link, and below feature level 13. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent. That happens only behind a message that is still pending, and at a link. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -3179,7 +3179,7 @@ export interface components {
             subject: string;
             /** @description The `x-request-id` of the request that made the change. */
             request_id: string | null;
-            /** @description The changed options of a topic or publisher, including its secrets. It is null for other changes, and below feature level 13. */
+            /** @description The changed options of a topic or publisher, including its secrets. It is null for other changes, and in entries from before version 2.0.0. */
             changed: string[] | null;
             /** @description The object before the change; null: it did not exist. */
             before: {
@@ -3403,7 +3403,7 @@ export interface components {
              */
             removed_before?: string | null;
             /**
-             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but the selectors can leave out later messages of a key, so old data can overwrite newer data. `ignored`: the publisher is a link, or the feature level is below 13, so that can happen too.
+             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but the selectors can leave out later messages of a key, so old data can overwrite newer data. `ignored`: the publisher is a link, so that can happen too.
              * @enum {string}
              */
             order?: "none" | "kept" | "partial" | "ignored";
