@@ -221,6 +221,20 @@ static void on_answer(struct event *event)
     }
 }
 
+void client_publish(struct client *client, uint32_t topic, uint32_t count, uint8_t key)
+{
+    struct world *world = client->world;
+    client->action = ACTION_PUBLISH;
+    client->topic = topic;
+    client->count = count;
+    client->keyed = true;
+    client->token = world->clients.next_token;
+    world->clients.next_token += count;
+    for (uint32_t i = 0; i < count; i++)
+        world->ledger->tokens[client->token + i] =
+            (struct ledger_token){.keyed = true, .topic_id = topic, .message_spec = {.key = key}};
+}
+
 static bool begin_publish(struct client *client)
 {
     struct world *world = client->world;

@@ -71,6 +71,8 @@ struct clients {
 };
 
 void clients_start(struct world *world);
+/* Lets an idle client publish messages of one key, for a script. */
+void client_publish(struct client *client, uint32_t topic, uint32_t count, uint8_t key);
 /* Returns whether no client waits, and each has published since the faults ended. */
 bool clients_are_done(const struct world *world, char *text, size_t size);
 

@@ -18,10 +18,28 @@ static void usage(FILE *to)
                 "           [--script NAME] [--jobs J] [--twice]\n"
                 "       sim --seed S [--nodes N] [--members stay|change]\n"
                 "           [--mutant NAME] [--script NAME] [--trace]\n"
+                "       sim --list-scripts | --list-mutants\n"
                 "rules that can be turned off:\n");
     for (int i = 1; i < MUTANT_COUNT; i++)
         fprintf(to, "    %-22s %s\n", mutant_name((enum mutant)i),
                 mutant_description((enum mutant)i));
+}
+
+/* These two print a line for each test that tests/CMakeLists.txt makes. */
+static void list_scripts(void)
+{
+    for (const struct sim_script_row *row = sim_scripts; row->name != NULL; row++)
+        printf("%s %u\n", row->name, row->seeds);
+}
+
+static void list_mutants(void)
+{
+    for (enum mutant mutant = MUTANT_NONE + 1; mutant < MUTANT_COUNT; mutant++) {
+        const struct mutant_search *search = mutant_search(mutant);
+        for (const char *const *option = search->options; *option != NULL; option++)
+            printf("%s %s simulation%s\n", mutant_name(mutant), *option,
+                   search->is_long ? ";heavy" : "");
+    }
 }
 
 struct arguments {
@@ -64,6 +82,12 @@ static void read_choice(struct arguments *arguments, int option)
         if (arguments->runner.members == MEMBERS_STAY || strcmp(optarg, "change") == 0)
             return;
         break;
+    case 'S':
+        list_scripts();
+        exit(0);
+    case 'M':
+        list_mutants();
+        exit(0);
     case 'h':
         usage(stdout);
         exit(0);
@@ -83,6 +107,7 @@ static void read_arguments(int argc, char **argv, struct arguments *arguments)
         {"seed", required_argument, NULL, 's'},    {"mutant", required_argument, NULL, 'm'},
         {"script", required_argument, NULL, 'x'},  {"trace", no_argument, NULL, 'v'},
         {"twice", no_argument, NULL, '2'},         {"expect-red", no_argument, NULL, 'r'},
+        {"list-scripts", no_argument, NULL, 'S'},  {"list-mutants", no_argument, NULL, 'M'},
         {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
     };
     int option;

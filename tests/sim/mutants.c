@@ -5,13 +5,27 @@
 enum mutant mutant_now;
 
 static const char *const names[] = {
-#define X(name, flag, description) flag,
+#define X(name, flag, search, description) flag,
     MUTANTS(X)
 #undef X
 };
 
 static const char *const descriptions[] = {
-#define X(name, flag, description) description,
+#define X(name, flag, search, description) description,
+    MUTANTS(X)
+#undef X
+};
+
+#define STAY .options = {"--members=stay"}
+#define CHANGE .options = {"--members=change"}
+#define STAY_LONG STAY, .is_long = true
+#define CHANGE_LONG CHANGE, .is_long = true
+#define ONE_NODE .options = {"--nodes=1"}
+#define SCRIPT(name) .options = {"--script=" #name}
+#define BATCHES .options = {"--script=batch", "--script=collapse_batch"}
+
+static const struct mutant_search searches[] = {
+#define X(name, flag, search, description) {search},
     MUTANTS(X)
 #undef X
 };
@@ -32,4 +46,9 @@ const char *mutant_name(enum mutant mutant)
 const char *mutant_description(enum mutant mutant)
 {
     return descriptions[mutant];
+}
+
+const struct mutant_search *mutant_search(enum mutant mutant)
+{
+    return &searches[mutant];
 }

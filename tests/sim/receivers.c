@@ -186,6 +186,12 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
 {
     struct world *world = ((struct node *)request->event.owner)->world;
     struct dice *dice = &world->dice;
+    uint16_t ordered = world->receivers.status;
+    if (ordered != 0) {
+        request->retry_after_ms = ordered == STATUS_AWAY ? PATIENCE_MS_MOST : 0;
+        answer(request, ordered < 500 ? ATTEMPT_HTTP_4XX : ATTEMPT_HTTP_5XX, ordered, work_ms + 1);
+        return true;
+    }
     if (mode == RECEIVER_BUSY && dice_chance(dice, 700)) {
         request->retry_after_ms = dice_between(dice, 100, PATIENCE_MS_MOST);
         answer(request, ATTEMPT_HTTP_5XX, STATUS_AWAY, work_ms + 1);
@@ -302,7 +308,8 @@ static void receive(struct request *request, enum receiver_mode mode)
     struct world *world = node->world;
     struct dice *dice = &world->dice;
     oracle_batch(world, request->sends, request->count);
-    uint64_t work = pace(dice, mode);
+    uint64_t work =
+        world->receivers.working_ms != 0 ? world->receivers.working_ms : pace(dice, mode);
     if (reject_batch(request, work))
         return;
     if (request->has_batch)
@@ -333,6 +340,8 @@ static void receive(struct request *request, enum receiver_mode mode)
 static uint64_t connecting_ms(struct world *world)
 {
     struct dice *dice = &world->dice;
+    if (world->receivers.connecting_ms != 0)
+        return world->receivers.connecting_ms;
     unsigned slow = world->options.mutant == MUTANT_OLD_REQUESTS ? 300 : 10;
     return !world->quiet && dice_chance(dice, slow) ? dice_below(dice, TIMEOUT_MS)
                                                     : dice_below(dice, 4);

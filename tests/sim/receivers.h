@@ -21,6 +21,10 @@ struct receivers {
     enum receiver_mode modes[PUBLISHERS_MAX + 1];
     uint64_t free_ms[PUBLISHERS_MAX + 1]; /* When a limited one takes the next request. */
     struct request *filling;              /* More messages of it follow; NULL: none. */
+    /* A scene sets these for all receivers; 0: as usual. */
+    uint64_t connecting_ms;
+    uint64_t working_ms;
+    uint16_t status; /* An error, which has a Retry-After if it is 503. */
 };
 
 /* Takes a message of a request from the node's leadership. */

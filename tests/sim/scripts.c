@@ -8,6 +8,7 @@
 #include "link.h"
 #include "members.h"
 #include "raft/core/replica_core.h"
+#include "scenes.h"
 #include "storage/model/feature_level.h"
 #include "trace.h"
 #include "world.h"
@@ -77,7 +78,7 @@ static void open_calm(struct world *world, const struct sim_options *options,
         run_for(world, 100);
 }
 
-static void close_calm(struct world *world)
+void close_calm(struct world *world)
 {
     if (!world_is_red(world) && !world->is_lost) {
         world_heal(world);
@@ -692,35 +693,45 @@ static void compress_run(const struct sim_options *options, struct sim_result *r
     sim_run(&compressing, ret);
 }
 
-/* The seeds of the script take turns between single requests, batches, pullers and a link. */
+/* The seeds of the script take turns between single requests, pullers and a link. */
 static void collapse_run(const struct sim_options *options, struct sim_result *ret)
 {
-    static sim_script *const runs[] = {sim_run, sim_run, batches_run, pullers_run, link_run};
+    static sim_script *const runs[] = {sim_run, pullers_run, link_run};
     struct sim_options collapsing = *options;
     collapsing.collapses = true;
     runs[options->seed / 8 % (sizeof runs / sizeof *runs)](&collapsing, ret);
 }
 
-sim_script *sim_script_named(const char *name)
+static void collapse_batch_run(const struct sim_options *options, struct sim_result *ret)
 {
-#define X(script, nodes, members_change)                                                           \
-    if (strcmp(name, #script) == 0)                                                                \
-        return run_##script;
+    struct sim_options collapsing = *options;
+    collapsing.collapses = true;
+    batches_run(&collapsing, ret);
+}
+
+const struct sim_script_row sim_scripts[] = {
+#define X(name, nodes, members_change) {#name, run_##name, 10},
     SCRIPTS(X)
 #undef X
-    if (strcmp(name, "link_copies") == 0)
-        return link_copies_run;
-    if (strcmp(name, "link_both_ways") == 0)
-        return link_both_ways_run;
-    if (strcmp(name, "batch") == 0)
-        return batches_run;
-    if (strcmp(name, "compress") == 0)
-        return compress_run;
-    if (strcmp(name, "collapse") == 0)
-        return collapse_run;
-    if (strcmp(name, "secrets") == 0)
-        return secrets_run;
-    if (strcmp(name, "pull") == 0)
-        return pullers_run;
-    return strcmp(name, "link") == 0 ? link_run : NULL;
+#define X(name) {#name, scene_##name, 4},
+        SCENES(X)
+#undef X
+            {"link", link_run, 20},
+    {"link_copies", link_copies_run, 20},
+    {"link_both_ways", link_both_ways_run, 20},
+    {"pull", pullers_run, 20},
+    {"batch", batches_run, 20},
+    {"compress", compress_run, 12},
+    {"collapse", collapse_run, 24},
+    {"collapse_batch", collapse_batch_run, 8},
+    {"secrets", secrets_run, 20},
+    {NULL, NULL, 0},
+};
+
+sim_script *sim_script_named(const char *name)
+{
+    const struct sim_script_row *row = sim_scripts;
+    while (row->name != NULL && strcmp(row->name, name) != 0)
+        row++;
+    return row->run;
 }

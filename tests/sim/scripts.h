@@ -10,6 +10,8 @@ struct node *leader_of(struct world *world);
 /* Counts from 0. */
 struct node *follower_of(struct world *world, unsigned number);
 void cut_both(struct world *world, const struct node *a, const struct node *b, bool is_cut);
+/* Ends the faults, lets all settle, checks the end, and frees the world. */
+void close_calm(struct world *world);
 
 /* ---- scripts_failover.c ---- */
 

@@ -24,6 +24,7 @@ struct sim_options {
     bool batches;     /* Publishers have the option `batch` (batches.h). */
     bool compresses;  /* Leaders pack messages into blocks. */
     bool collapses;   /* Most ordered publishers have collapse_seconds. */
+    bool is_scene;    /* A script gives all orders (scenes.h). */
     bool has_secrets; /* Secrets are encrypted with keys that change (secrets.h). */
 };
 
@@ -119,5 +120,12 @@ void sim_run(const struct sim_options *options, struct sim_result *ret);
  * sim_script_named() returns NULL for an unknown name. */
 typedef void sim_script(const struct sim_options *options, struct sim_result *ret);
 sim_script *sim_script_named(const char *name);
+
+struct sim_script_row {
+    const char *name; /* NULL ends the table. */
+    sim_script *run;
+    unsigned seeds; /* How many its test runs. */
+};
+extern const struct sim_script_row sim_scripts[];
 
 #endif
