@@ -61,9 +61,6 @@ static uint64_t examined_by(step *take, const char *filter)
     uint32_t count;
     create.options.filter = slice_text(take == replay_step ? "" : filter);
     fixture_open(&fixture);
-    command_level_encode(
-        &entry, NOW,
-        &(struct command_level){.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")});
     command_topic_create_encode(&entry, NOW, &topic);
     command_publisher_create_encode(&entry, NOW, &create);
     encode_messages(&entry, NOW, 1, MESSAGES, memset(payload, '1', PAYLOAD_BYTES));

@@ -10,7 +10,6 @@ enum { LETTERS = 50 };
 /* Returns how many dead letters the first step of their replay queues. */
 static uint32_t queued_by(enum ordering ordering, struct maintenance_step step)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     const struct command_replay_start start = {.publisher_id = 1,
                                                .from = 1,
                                                .upto = LETTERS,
@@ -18,8 +17,6 @@ static uint32_t queued_by(enum ordering ordering, struct maintenance_step step)
                                                .request.states = 1u << DELIVERY_DEAD};
     struct story story;
     story_begin(&story, ordering, POISON_DEAD_LETTER);
-    command_level_encode(&story.entry, 1000, &level);
-    assert_int_equal(story_tell(&story).code, 0);
     for (uint64_t position = 1; position <= LETTERS; position++) {
         story_publish(&story, &(int){0}, 1);
         assert_int_equal(story_grant(&story, position, position, &position, 1, NULL, 0), 0);

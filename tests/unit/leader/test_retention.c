@@ -27,7 +27,6 @@ static void apply(void)
 /* Both topics keep messages for a second. The large one has many, and a publisher. */
 static int set_up(void **state)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     const struct command_publisher_create create = {.topic_id = LARGE,
                                                     .options = fixture_publisher("http://a")};
     struct topic_options topics[] = {fixture_topic("large"), fixture_topic("small")};
@@ -35,7 +34,6 @@ static int set_up(void **state)
     now_ms = 1000000;
     retention = (struct retention){.seconds = 1, .sweep_ms = SWEEP_MS};
     fixture_open(&fixture);
-    command_level_encode(&entry, now_ms, &level);
     for (int i = 0; i < 2; i++)
         command_topic_create_encode(&entry, now_ms, &topics[i]);
     command_publisher_create_encode(&entry, now_ms, &create);

@@ -112,6 +112,7 @@ static void encode_entry(struct encoder *entry, uint64_t index)
     const struct command_init init = {.cluster_id = "the first one", .id_space = 7};
     if (index == BASE) {
         command_init_encode(entry, 1000, &init);
+        encode_level(entry, FEATURE_LEVEL_KNOWN);
         command_topic_create_encode(entry, 1000, &topic);
     } else if (index == spoiled_index)
         command_id_encode(entry, COMMAND_EXPIRE, 1000, 1);

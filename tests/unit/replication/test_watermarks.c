@@ -4,6 +4,7 @@
 #include "base/bounds.h"
 #include "base/process.h"
 #include "storage/model/command.h"
+#include "storage/model/feature_level.h"
 #include "tests/temporary.h"
 
 #include <setjmp.h>
@@ -61,6 +62,7 @@ static void world_open(struct world *world)
     *world = (struct world){0};
     assert_true(temporary_directory(world->directory, sizeof world->directory));
     expect_ok(store_open(world->directory, &options, &world->store, &error), &error);
+    command_level_encode(&world->entry, 1, &(struct command_level){.level = FEATURE_LEVEL_KNOWN});
     command_topic_create_encode(&world->entry, 1, &topic);
     for (int i = 0; i < PUBLISHERS; i++) {
         struct command_publisher_create create = {

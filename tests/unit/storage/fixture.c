@@ -47,9 +47,20 @@ static void open_store(struct fixture *fixture)
 
 void fixture_open(struct fixture *fixture)
 {
+    fixture_open_at(fixture, FEATURE_LEVEL_KNOWN);
+}
+
+void fixture_open_at(struct fixture *fixture, uint32_t level)
+{
+    struct encoder entry = {};
     *fixture = (struct fixture){0};
     fixture_make_directory(fixture->directory);
     open_store(fixture);
+    if (level == FEATURE_LEVEL_FIRST)
+        return;
+    encode_level(&entry, level);
+    assert_int_equal(fixture_apply_one(fixture, &entry).code, 0);
+    encoder_close(&entry);
 }
 
 void fixture_reopen(struct fixture *fixture)
@@ -190,6 +201,11 @@ struct publisher_options fixture_publisher(const char *target)
         .max_in_flight = 16,
         .max_attempts = 100,
     };
+}
+
+void encode_level(struct encoder *out, uint32_t level)
+{
+    command_level_encode(out, 0, &(struct command_level){level, slice_text("0")});
 }
 
 void encode_messages(struct encoder *out, uint64_t time_ms, uint32_t topic_id, uint32_t count,

@@ -15,6 +15,7 @@
 #include "storage/db/schema.h"
 #include "storage/db/state_hash.h"
 #include "storage/model/command.h"
+#include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 #include "storage/query/query.h"
 #include "storage/query/verify.h"
@@ -36,8 +37,10 @@ enum {
 
 void fixture_make_directory(char directory[64]);
 void fixture_remove_directory(const char *directory);
-/* A new store in a new directory. */
+/* A new store in a new directory, at the feature level that ships. Its first entry has raised it. */
 void fixture_open(struct fixture *fixture);
+/* The same at another level. At FEATURE_LEVEL_FIRST, no entry has been applied. */
+void fixture_open_at(struct fixture *fixture, uint32_t level);
 /* Closes the store and opens it again. */
 void fixture_reopen(struct fixture *fixture);
 void fixture_close(struct fixture *fixture); /* Removes the directory. */
@@ -74,6 +77,7 @@ uint64_t fixture_key(int index);
 
 struct topic_options fixture_topic(const char *name);
 struct publisher_options fixture_publisher(const char *target);
+void encode_level(struct encoder *out, uint32_t level);
 /* A MESSAGES command of `count` messages with `payload`. */
 void encode_messages(struct encoder *out, uint64_t time_ms, uint32_t topic_id, uint32_t count,
                      const char *payload);

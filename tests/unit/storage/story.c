@@ -5,11 +5,17 @@
 
 void story_begin(struct story *story, enum ordering ordering, enum poison on_poison)
 {
+    story_begin_at(story, FEATURE_LEVEL_KNOWN, ordering, on_poison);
+}
+
+void story_begin_at(struct story *story, uint32_t level, enum ordering ordering,
+                    enum poison on_poison)
+{
     struct topic_options topic = fixture_topic("orders");
     struct command_publisher_create create = {.topic_id = 1};
     uint32_t count;
     *story = (struct story){.options = fixture_publisher("http://a/")};
-    fixture_open(&story->fixture);
+    fixture_open_at(&story->fixture, level);
     story->options.ordering = ordering;
     story->options.on_poison = on_poison;
     create.options = story->options;
@@ -19,7 +25,7 @@ void story_begin(struct story *story, enum ordering ordering, enum poison on_poi
     assert_int_equal(count, 2);
 }
 
-void story_begin_all(struct story *story)
+void story_begin_all(struct story *story, uint32_t level)
 {
     static const int keys[] = {0, 0, 1, -1};
     uint64_t open[] = {1, 3, 4};
@@ -34,7 +40,7 @@ void story_begin_all(struct story *story)
     struct command_release release = {.topic_id = 1, .upto_ms = 2000, .count_max = 9};
     struct token token = {.name = slice_text("app"), .role = ROLE_ADMIN};
     struct author author = {.who = slice_text("anonymous"), .request_id = slice_text("r-1")};
-    story_begin(story, ORDERING_KEY, POISON_DEAD_LETTER);
+    story_begin_at(story, level, ORDERING_KEY, POISON_DEAD_LETTER);
     story_publish(story, keys, 4);
     story_grant(story, 1, 4, open, 3, parked, 1);
     story_outcome(story, 1500, 1, DELIVERY_RETRYING);

@@ -13,8 +13,12 @@ struct story {
 };
 
 void story_begin(struct story *story, enum ordering ordering, enum poison on_poison);
-/* With something in every database of the first feature level, but that of circuits. */
-void story_begin_all(struct story *story);
+/* The same at a closed feature level. */
+void story_begin_at(struct story *story, uint32_t level, enum ordering ordering,
+                    enum poison on_poison);
+/* With something in every database of the first feature level, but that of circuits. The story_add
+ * functions raise the level if they need to. */
+void story_begin_all(struct story *story, uint32_t level);
 /* Adds what needs FEATURE_LEVEL_CHUNKS: a run in chunks, of which the message of a deleted topic
  * was removed. */
 void story_add_newest(struct story *story);

@@ -71,7 +71,7 @@ static void begin(uint64_t seed, uint32_t level)
     memset(&run, 0, sizeof run);
     run.dice = seed;
     run.now_ms = HOUR_MS;
-    fixture_open(&run.fixture);
+    fixture_open_at(&run.fixture, FEATURE_LEVEL_FIRST);
     command_init_encode(&run.entry, run.now_ms,
                         &(struct command_init){.cluster_id = "0123456789abcde", .id_space = 7});
     apply();

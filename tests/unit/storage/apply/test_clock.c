@@ -51,7 +51,7 @@ static int set_up(void **state)
     const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     const struct topic_options topic = fixture_topic("t");
     (void)state;
-    fixture_open(&fixture);
+    fixture_open_at(&fixture, FEATURE_LEVEL_FIRST);
     catalog = catalog_new();
     command_level_encode(&entry, begin_ms, &level);
     tell(false);

@@ -22,6 +22,7 @@ static void encode_entry(struct encoder *out, uint64_t index)
         struct topic_options topic = fixture_topic("orders");
         struct command_publisher_create create = {.topic_id = 1,
                                                   .options = fixture_publisher("http://a/")};
+        encode_level(out, FEATURE_LEVEL_KNOWN);
         command_topic_create_encode(out, 1000, &topic);
         command_publisher_create_encode(out, 1000, &create);
         return;
@@ -116,7 +117,7 @@ static void test_killed_commits_leave_whole_entries(void **state)
     struct store_options options = {.map_bytes = FIXTURE_MAP_BYTES};
     (void)state;
     fixture_make_directory(directory);
-    fixture_open(&peaceful);
+    fixture_open_at(&peaceful, FEATURE_LEVEL_FIRST);
     for (int round = 0; round < ROUNDS; round++) {
         struct error error = {0};
         struct store *store;

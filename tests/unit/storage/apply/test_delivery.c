@@ -493,8 +493,9 @@ static void test_purge_takes_every_row(void **state)
     command_purge_encode(&story.entry, 1700, 1, 50);
     assert_int_equal(tell(&story).code, ERR_NOT_FOUND);
     expect_ok(verify_all(look(&story), &after, &error), &error);
-    /* pub, topic_pub, pub_triple and hot went with the publisher, which the history tells. */
-    assert_int_equal(after.records, before.records - 4 + 1);
+    /* pub, topic_pub, pub_triple and hot went with the publisher, which the history tells, and
+     * its topic remembers. */
+    assert_int_equal(after.records, before.records - 4 + 2);
     end(&story);
 }
 

@@ -12,13 +12,18 @@ struct post {
     struct encoder entry;
 };
 
-static void open_post(struct post *post)
+static void open_post_at(struct post *post, uint32_t level)
 {
     struct topic_options topic = fixture_topic("orders");
     *post = (struct post){0};
-    fixture_open(&post->fixture);
+    fixture_open_at(&post->fixture, level);
     command_topic_create_encode(&post->entry, 1000, &topic);
     assert_int_equal(fixture_apply_one(&post->fixture, &post->entry).code, 0);
+}
+
+static void open_post(struct post *post)
+{
+    open_post_at(post, FEATURE_LEVEL_KNOWN);
 }
 
 static void close_post(struct post *post)
@@ -45,19 +50,16 @@ static struct view *begin_view(struct post *post)
     return view;
 }
 
-/* What is kept, in both databases; and that everything is whole. */
+/* What is kept, and that everything is whole. */
 static void expect_keys(struct post *post, uint64_t wanted)
 {
     struct error error = {0};
     struct verify_report report;
-    uint64_t keys;
     uint64_t times;
     struct view *view = begin_view(post);
     expect_ok(verify_all(view, &report, &error), &error);
-    expect_ok(record_count(&view->transaction, DATABASE_IDEMPOTENCY, &keys, &error), &error);
     expect_ok(record_count(&view->transaction, DATABASE_IDEMPOTENCY_TIME, &times, &error), &error);
     view_end(view);
-    assert_int_equal(keys, wanted);
     assert_int_equal(times, wanted);
 }
 
@@ -409,7 +411,7 @@ static void test_the_state_of_a_history_is_frozen(void **state)
 {
     struct post post;
     (void)state;
-    open_post(&post);
+    open_post_at(&post, FEATURE_LEVEL_FIRST);
     publish(&post, BEGIN_MS, "a", "body");
     publish(&post, BEGIN_MS + 1, "b", "body");
     publish(&post, BEGIN_MS + 1, "b", "body");

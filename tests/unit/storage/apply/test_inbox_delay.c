@@ -200,12 +200,10 @@ static void step(void)
 /* The topic also has a message of the API for a far time, which must hold up no webhook. */
 static void begin(uint64_t seed, enum mutant mutant)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     struct topic_options options = fixture_topic("in");
-    run = (struct run){.mutant = mutant, .random = seed, .real_ms = START_MS, .commands = 2};
+    run = (struct run){.mutant = mutant, .random = seed, .real_ms = START_MS, .commands = 1};
     options.inbox = keyed_inbox(3);
     fixture_open(&run.fixture);
-    command_level_encode(&run.entry, START_MS, &level);
     command_topic_create_encode(&run.entry, START_MS, &options);
     propose_message(
         &(struct message){.topic_id = TOPIC, .schedule_ms = FAR_MS, .payload = slice_text("1")});

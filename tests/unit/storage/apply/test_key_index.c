@@ -12,10 +12,7 @@ static const int same_key[] = {0, 0, 0};
 
 static void begin(struct story *story)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     story_begin(story, ORDERING_KEY, POISON_DEAD_LETTER);
-    command_level_encode(&story->entry, 1000, &level);
-    assert_int_equal(story_tell(story).code, 0);
 }
 
 static void set_option(struct story *story, uint32_t seconds)

@@ -38,11 +38,9 @@ static uint32_t release(uint32_t count_max, uint32_t *ret_small)
 static void test_a_flood_is_released_in_steps(void **state)
 {
     enum { STEP = RELEASE_ENTRY_MAX + COMMANDS * RELEASE_OWN };
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     uint32_t small;
     (void)state;
     fixture_open(&fixture);
-    command_level_encode(&entry, NOW, &level);
     schedule(LARGE, "large", RELEASE_ALL_MAX + 2 * STEP);
     schedule(SMALL, "small", 20000 + RELEASE_OWN);
     assert_int_equal(release(RELEASE_MAX, &small), STEP);

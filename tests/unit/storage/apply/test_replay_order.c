@@ -11,10 +11,7 @@ static const int same[] = {0, 0, 0};
 
 static void begin(struct story *story, enum ordering ordering)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     story_begin(story, ordering, POISON_DEAD_LETTER);
-    command_level_encode(&story->entry, 900, &level);
-    assert_int_equal(story_tell(story).code, 0);
 }
 
 /* Publishes a message of the first key, which has this position, and settles it. */

@@ -132,12 +132,12 @@ static void test_a_scheduled_message_is_called_off(void **state)
     story_end(&story);
 }
 
-/* Nobody could be told that it is discarded: whoever came later would get it. */
+/* At this level, nobody could be told that it is discarded: whoever came later would get it. */
 static void test_a_schedule_for_nobody_stays(void **state)
 {
     struct story story;
     (void)state;
-    story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
+    story_begin_at(&story, FEATURE_LEVEL_CANCEL - 1, ORDERING_NONE, POISON_DEAD_LETTER);
     uint64_t id = story_schedule(&story, 1000, 90000, -1);
     command_id_encode(&story.entry, COMMAND_PUBLISHER_DELETE, 1000, 1);
     story_tell(&story);
@@ -197,17 +197,8 @@ static void test_what_is_settled_goes_in_time(void **state)
     story_decide(&story, COMMAND_DISCARD, 9700, 2);
     story_decide(&story, COMMAND_DISCARD, 9700, 4);
     story_decide(&story, COMMAND_DISCARD, 9700, 6);
-    /* The last one has yet to be examined. */
-    assert_int_equal(expire(&story, 9800, 9700).count, 2);
-    struct command_grant grant = {.publisher_id = 1,
-                                  .from = 6,
-                                  .upto = 6,
-                                  .examined = 1,
-                                  .discarded_count = 1,
-                                  .discarded = all + 5};
-    command_grant_encode(&story.entry, 9800, &grant);
-    assert_int_equal(story_tell(&story).code, 0);
-    assert_int_equal(expire(&story, 9800, 9700).count, 1);
+    /* The last one goes although its turn has not come. */
+    assert_int_equal(expire(&story, 9800, 9700).count, 3);
     topic = topic_of(&story);
     assert_int_equal(topic.bytes, 0);
     assert_int_equal(topic.first_position, 0);
@@ -341,9 +332,9 @@ static void test_a_topic_goes_with_all_it_has(void **state)
         query_topic_purges(story_look(&story), 0, 9, story_arena(&story), &ids, &count, &error),
         &error);
     assert_int_equal(count, 0);
-    /* meta's two, global, the new topic and its name; and what has happened to both topics and the
+    /* meta's three, global, the new topic and its name; and what has happened to both topics and the
      * publisher. */
-    assert_int_equal(story_records(&story), 5 + 4);
+    assert_int_equal(story_records(&story), 6 + 4);
     story_end(&story);
 }
 

@@ -18,7 +18,7 @@ static void test_every_record_is_read(void **state)
     struct story story;
     struct error error = {0};
     (void)state;
-    story_begin_all(&story);
+    story_begin_all(&story, FEATURE_LEVEL_KNOWN);
     for (int i = 0; i < 3; i++) {
         struct scrub scrub = {0};
         int rc;
@@ -40,7 +40,7 @@ static void test_a_store_that_changes(void **state)
     struct scrub scrub = {0};
     int rc;
     (void)state;
-    story_begin_all(&story);
+    story_begin_all(&story, FEATURE_LEVEL_KNOWN);
     while ((rc = scrub_step(story.fixture.store, &scrub, 1, &error)) == 0) {
         encode_messages(&story.entry, 9000, 1, 1, "{}");
         assert_int_equal(story_tell(&story).code, 0);
@@ -84,7 +84,7 @@ static void test_damage_is_named_and_passed(void **state)
     unsigned found = 0;
     int rc;
     (void)state;
-    story_begin_all(&story);
+    story_begin_all(&story, FEATURE_LEVEL_KNOWN);
     uint64_t records = all_records(&story);
     damage(story.fixture.store, DATABASE_MESSAGE);
     damage(story.fixture.store, DATABASE_TOKEN);

@@ -12,7 +12,8 @@ static void open_with_publisher(struct fixture *fixture, struct encoder *entry)
     struct command_publisher_create create = {.topic_id = 1,
                                               .options = fixture_publisher("http://a/")};
     uint32_t count;
-    fixture_open(fixture);
+    fixture_open_at(fixture, FEATURE_LEVEL_FIRST);
+    encode_level(entry, FEATURE_LEVEL_KNOWN);
     command_topic_create_encode(entry, 1000, &topic);
     command_publisher_create_encode(entry, 1000, &create);
     fixture_apply(fixture, entry, &count);

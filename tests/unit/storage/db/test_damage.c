@@ -205,12 +205,14 @@ static void test_a_file_of_garbage_is_refused(void **state)
 static void fill_all(struct story *story)
 {
     struct command_circuit circuit = {.publisher_id = 1, .circuit = {.state = CIRCUIT_OPEN}};
-    story_begin_all(story);
+    story_begin_all(story, FEATURE_LEVEL_FIRST); /* Only that level fills the oldest databases. */
     story_add_newest(story);
     story_add_link(story);
     story_add_former(story);
     story_add_tombstone(story);
     story_add_blocks(story);
+    encode_level(&story->entry, FEATURE_LEVEL_KNOWN);
+    assert_int_equal(story_tell(story).code, 0);
     command_circuit_encode(&story->entry, 2000, &circuit);
     assert_int_equal(story_tell(story).code, 0);
     story_add_hint(story);
@@ -409,7 +411,7 @@ static void test_the_state_of_all_is_frozen(void **state)
 {
     struct story story;
     (void)state;
-    story_begin_all(&story);
+    story_begin_all(&story, FEATURE_LEVEL_FIRST);
     struct state_hash hash = store_state_hash(story.fixture.store);
     assert_int_equal(hash.high, 0x923d482f5b4f3ee1);
     assert_int_equal(hash.low, 0x7c8f79caffc9b57c);

@@ -202,7 +202,7 @@ static void test_tokens_are_bounded(void **state)
     char name[16];
     (void)state;
     scene_begin(&scene);
-    for (int i = 0; i < BOUND_TOKENS_OLD; i++) {
+    for (int i = 0; i < BOUND_TOKENS; i++) {
         snprintf(name, sizeof name, "t%d", i);
         assert_int_equal(make_token(&scene, name, ROLE_ADMIN).code, 0);
     }

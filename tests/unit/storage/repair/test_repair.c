@@ -277,8 +277,6 @@ static void open_behind_failure(struct fixture *fixture, enum batch_format batch
     create.options.on_poison = POISON_BLOCK;
     create.options.batch = batch;
     create.options.had_batch = had_batch;
-    command_level_encode(&entry, 1000,
-                         &(struct command_level){FEATURE_LEVEL_KNOWN, slice_text("test")});
     command_topic_create_encode(&entry, 1000, &topic);
     command_publisher_create_encode(&entry, 1000, &create);
     encode_messages(&entry, 2000, 1, 3, "{}");

@@ -30,7 +30,7 @@ static void open_old_run(struct fixture *fixture, uint32_t count)
 {
     const struct topic_options topic = fixture_topic("orders");
     struct encoder entry = {0};
-    fixture_open(fixture);
+    fixture_open_at(fixture, FEATURE_LEVEL_FIRST);
     raise_level(fixture, FEATURE_LEVEL_CHUNKS - 1);
     command_topic_create_encode(&entry, NOW_MS, &topic);
     apply(fixture, &entry);

@@ -182,9 +182,9 @@ static void test_gone_with_the_publisher(void **state)
     command_id_encode(&scene.entry, COMMAND_PUBLISHER_DELETE, begin_ms, 1);
     apply(&scene);
     fixture_commit(&scene.fixture);
-    /* Its own four rows are gone, too; one says what is left to purge, and one that it was
-     * deleted. */
-    assert_int_equal(rows(&scene.fixture), before + 2 * 2 + 1 - 4 + 2);
+    /* Its own four rows are gone, too; one says what is left to purge, one that it was
+     * deleted, and one that its topic had it. */
+    assert_int_equal(rows(&scene.fixture), before + 2 * 2 + 1 - 4 + 3);
     assert_int_equal(look_at(&scene, 1, begin_ms), ERR_NOT_FOUND);
     scene_end(&scene);
 }

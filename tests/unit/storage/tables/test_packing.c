@@ -54,8 +54,7 @@ static void begin(uint32_t level)
 {
     memset(&world, 0, sizeof world);
     world.random = random_seed(1);
-    fixture_open(&world.fixture);
-    command_level_encode(&world.entry, NOW_MS, &(struct command_level){level, slice_text("0")});
+    fixture_open_at(&world.fixture, level);
     for (int i = 0; i < TOPICS; i++) {
         const struct topic_options topic = fixture_topic(&"abc"[i]);
         command_topic_create_encode(&world.entry, NOW_MS, &topic);
