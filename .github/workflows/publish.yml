@@ -13,7 +13,7 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: gh release download "$GITHUB_REF_NAME" --dir packages --pattern '*-image-*' --pattern 'SHA256SUMS-*'
       # As root, because the images have files of another user.
       - run: |

@@ -28,11 +28,11 @@ jobs:
     steps:
       # Node.js needs libatomic1.
       - run: apt-get -qq update && apt-get -qq install --no-install-recommends git ca-certificates libatomic1
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$PWD"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       # For GCC, CMake, kubectl and helm.
@@ -41,7 +41,7 @@ jobs:
       - run: scripts/toolchain
       - run: ${{ inputs.command }}
       - if: inputs.keep-packages
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ inputs.runner }}
           path: packages/*/
@@ -52,7 +52,7 @@ jobs:
         env:
           COMMAND: ${{ inputs.command }}
       - if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ env.NAME }}-${{ inputs.runner }}-${{ github.run_attempt }}
           path: /tmp/postoffice-test.*
