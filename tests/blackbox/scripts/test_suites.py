@@ -78,15 +78,9 @@ def test_a_failed_build_ends_only_its_own_suite(dry_run):
     }
 
 
-@pytest.mark.parametrize(
-    "other, usual",
-    [
-        ("--threads", "--release threads"),
-        ("--kubernetes", "--release kubernetes"),
-    ],
-)
-def test_other_names_take_the_same_steps(dry_run, other, usual):
-    assert steps_of(dry_run(*other.split())) == steps_of(dry_run(*usual.split())) != {}
+def test_all_takes_every_step_of_the_quick_command(dry_run):
+    quick, whole = (re.findall(r"(?m)^step    (.*)", dry_run(*a).stdout) for a in ([], ["--all"]))
+    assert quick and set(quick) < set(whole)
 
 
 @pytest.mark.parametrize("name", ["analyzer", "", "laws released"])
