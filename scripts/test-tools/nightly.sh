@@ -3,19 +3,19 @@
 
 new_seeds_of_the_law_of_pull() {
     build release delivery_test_pull_law &&
-        POSTOFFICE_SEEDS=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 999)) \
+        POSTOFFICE_SEED=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 999)) \
             build-release/tests/delivery_test_pull_law
 }
 
 new_seeds_of_the_law_of_replays() {
     build release delivery_test_replay_law &&
-        POSTOFFICE_SEEDS=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
+        POSTOFFICE_SEED=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
             build-release/tests/delivery_test_replay_law
 }
 
 fixed_seeds_of_the_laws() {
     build release delivery_test_laws &&
-        POSTOFFICE_SEEDS=1-200 build-release/tests/delivery_test_laws
+        POSTOFFICE_SEED=1-200 build-release/tests/delivery_test_laws
 }
 
 suite_simulation() {
@@ -44,7 +44,7 @@ suite_blackbox() {
 
 suite_asan() {
     step "build asan" build asan || return
-    tests "unit tests on asan" unit_tests asan 6 -LE simulation
+    all_unit_tests asan 6
     tests "black box on asan" black_box asan 8 -m "not solo" tests/blackbox
     tests "solo black box on asan" black_box asan 3 -m solo tests/blackbox
 }

@@ -42,7 +42,7 @@ remember() { # $1: the function that runs them, $2: its build or files
     printf '%s\n' "$@" >"$report.runner"
     # Not all of them: a person's own may hold a token.
     # shellcheck disable=SC2153 # No misspelling.
-    declare -p TSAN_OPTIONS POSTOFFICE_{ARM64,SEED,SHAKE,SLOW,WEATHER,TEST_DEFAULTS,TEST_DATA} \
+    declare -p TSAN_OPTIONS POSTOFFICE_{ARM64,SEED,SHAKE,SLOW,TEST_DEFAULTS,TEST_DATA} \
         POSTOFFICE_{IMAGE_LIBRARIES,KUBERNETES_TOOLS,MANIFESTS,PRESSED,RELEASE,RELEASED} \
         POSTOFFICE_TEST_SECRETS_KEY \
         >"$report.variables" 2>/dev/null
@@ -123,6 +123,12 @@ unit_tests() { # $1: the preset, $2: as for jobs_for, then arguments of ctest
     shaken ctest --test-dir "build-$1" --output-on-failure --no-tests=error -j "$(jobs_for "$2")" \
         --test-output-size-passed 1000000 --test-output-size-failed 10000000 \
         --output-junit "$report.xml" "${@:3}"
+}
+
+# The laws of delivery keep their usual seeds, because the suite's seed would be their only one.
+all_unit_tests() { # $1: the preset, $2: as for jobs_for
+    tests "unit tests on $1" unit_tests "$1" "$2" -LE simulation -E '^delivery/'
+    (unset POSTOFFICE_SEED && tests "unit tests of delivery on $1" unit_tests "$1" "$2" -R '^delivery/')
 }
 
 simulate() { # $1: the preset, then arguments of the simulation

@@ -22,6 +22,7 @@ run_suites() { # $1: the suites to choose from, then the chosen ones; none: all
             refuse "'$suite' is none of these suites: $known"
     done
     export POSTOFFICE_SEED=${POSTOFFICE_SEED:-$((RANDOM << 15 | RANDOM))}
+    [[ "$POSTOFFICE_SEED" != *[!0-9]* ]] || refuse "POSTOFFICE_SEED must be one number for a suite"
     POSTOFFICE_TEST_DEFAULTS=yes begin slow
     echo "POSTOFFICE_SEED=$POSTOFFICE_SEED repeats this run"
     for suite in "${chosen[@]}"; do

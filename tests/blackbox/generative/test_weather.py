@@ -26,7 +26,7 @@ from cluster import Cluster
 from link_line import links, listed
 from name_server import OVERLAY, TYPE_A, TYPE_AAAA
 from network import HERE, Network, Refused, run
-from node import SANITIZED, SEED, Node, wait_until
+from node import SANITIZED, SEEDS, Node, wait_until
 from raw_receiver import RawReceiver
 from router import FAULTS, SITES, Router, inside
 from steps.clustering import tls_flags
@@ -43,12 +43,6 @@ STEP_SECONDS = 2
 SPARE_DESCRIPTORS = 4  # Log segments and probes come and go.
 CURL_LOOPS = 4  # For HTTP, links, Pub/Sub and recovery.
 SPARE_HEAP_KIB = 24 * 1024
-
-
-def seeds():
-    """POSTOFFICE_WEATHER names one seed, or a range: 1-50."""
-    first, _, last = os.environ.get("POSTOFFICE_WEATHER", str(SEED)).partition("-")
-    return range(int(first), int(last or first) + 1)
 
 
 def deck(chance, cards):
@@ -409,9 +403,9 @@ def check_resources(world, before):
         assert SANITIZED or grown <= SPARE_HEAP_KIB
 
 
-@pytest.fixture(params=seeds(), ids="seed-{}".format)
+@pytest.fixture(params=SEEDS, ids="seed-{}".format)
 def world(request, tmp_path):
-    print(f"POSTOFFICE_WEATHER={request.param}")
+    print(f"POSTOFFICE_SEED={request.param}")
     with contextlib.ExitStack() as stack:
         try:
             made = World(stack, request.param, tmp_path)

@@ -9,10 +9,10 @@ struct seeds {
     uint64_t first, last;
 };
 
-/* Returns those of POSTOFFICE_SEEDS, which is one seed or FIRST-LAST; without it, 1 to `count`. */
+/* Returns those of POSTOFFICE_SEED, which is one seed or FIRST-LAST; without it, 1 to `count`. */
 static inline struct seeds seeds_chosen(uint64_t count)
 {
-    char *text = getenv("POSTOFFICE_SEEDS");
+    char *text = getenv("POSTOFFICE_SEED");
     if (text == NULL)
         return (struct seeds){1, count};
     uint64_t first = strtoull(text, &text, 10);

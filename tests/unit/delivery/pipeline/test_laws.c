@@ -3,7 +3,7 @@
  * A seed chooses a publisher, its traffic, and a receiver that goes through several phases of
  * trouble. After some of them it is well again; others follow each other directly.
  *
- * POSTOFFICE_SEEDS=FIRST-LAST chooses the seeds, and POSTOFFICE_TRACE=1 prints each answer. */
+ * POSTOFFICE_SEED=FIRST-LAST chooses the seeds, and POSTOFFICE_TRACE=1 prints each answer. */
 #include "tests/unit/delivery/seeds.h"
 #include "tests/unit/delivery/trial.h"
 
@@ -617,7 +617,7 @@ int main(void)
         cmocka_unit_test(test_each_law_breaks_without_its_rule),
     };
     setvbuf(stdout, NULL, _IOLBF, 0);
-    if (getenv("POSTOFFICE_SEEDS") != NULL)
+    if (getenv("POSTOFFICE_SEED") != NULL)
         cmocka_set_test_filter("test_generated_*");
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -98,7 +98,7 @@ static void test_nothing_waits_behind_a_waiting_outcome(void **state)
     for (uint64_t seed = seeds.first; seed <= seeds.last; seed++) {
         run(seed, false, &counts);
         if (counts.violations > 0)
-            fail_msg("POSTOFFICE_SEEDS=%llu: something has waited", (unsigned long long)seed);
+            fail_msg("POSTOFFICE_SEED=%llu: something has waited", (unsigned long long)seed);
     }
     assert_true(counts.waits > seeds.last - seeds.first);
 }
