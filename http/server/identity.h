@@ -57,10 +57,11 @@ bool identity_has_topic(const struct request *request, struct slice topic);
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem);
 
-/* These set the problem if the caller must not create a publisher of this type; or use the route on this
- * publisher of the message that the path names (0: on all of them). */
+/* Sets the problem if the caller must not create a publisher of this type. */
 void identity_check_type(const struct request *request, enum publisher_type type,
                          struct problem *problem);
+/* Sets the problem if the caller must not decide for this publisher of the message that the path
+ * names (0: for all of them). */
 void identity_check_delivery(const struct request *request, uint32_t publisher_id,
                              struct problem *problem);
 

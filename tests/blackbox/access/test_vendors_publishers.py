@@ -1,8 +1,9 @@
-"""A customer can only read the vendor's own publishers, whichever route it calls."""
+"""The vendor's own publishers do not exist for a customer, whichever route it calls."""
 
 import contextlib
 import itertools
 import json
+import re
 
 import pytest
 
@@ -11,96 +12,172 @@ from node import wait_until
 from receiver import fail
 from steps.access import bearer, limited, new_token, patch
 
-# The routes with which a customer acts on a publisher, a delivery or a replay that exists.
-ACTS = {
-    "PATCH /api/publishers/{id}",
-    "DELETE /api/publishers/{id}",
-    "DELETE /api/replays/{id}",
-    "GET /api/messages/{id}/request",
-    "POST /api/messages/{id}/retry",
-    "POST /api/messages/{id}/discard",
-    *(
-        f"POST /api/publishers/{{id}}/{action}"
-        for action in ("pause", "resume", "test", "compare", "preview", "rotate-secret", "replay")
-    ),
+# Publisher 1 is the customer's. These follow it.
+VENDORS = (
+    {"of_customer": "no"},
+    {"of_customer": "confined"},
+    {"of_customer": "unsigned"},
+    {"of_customer": "yes", "google_audience": "https://billing.example", "active": False},
+)
+IDS = range(1, len(VENDORS) + 2)
+STATES = ("pending", "dead", "delivered", "discarded")
+QUERIES = {
+    "publisher": IDS,
+    "topic": ["orders"],
+    "state": (*STATES, "paused", "active"),
+    "q": ["billing", "127"],
+    "host": ["127.0.0.1"],
+    "name": ["billing-2"],
+    "sort": ["dead", "backlog"],
+    "deliveries": ["true"],
+    "limit": [1, 2],
 }
+# What differs between any two clusters: times, rates, random values, and places in the log.
+VARYING = re.compile(
+    r"(.*_)?(at|ms|seconds|second|until|since|index|cursor|secret|time)"
+    r"|request_id|public_id|points|headers|body|from|to"
+)
 
 
-def prepare(node, receiver, whose):
-    """Makes publisher 1 with the dead message 1, the waiting message 2 and the replay 1."""
+def prepare(node, receiver, vendors):
+    """Gives each publisher the dead message 1, the waiting message 2, and the replay of its id."""
     node.token = new_token(node, "admin", "admin")
     node.topic()
-    node.publisher(receiver.url, bearer_token="the-vendors", max_attempts=1, of_customer=whose)
-    node.wait_state(node.publish("dead")["id"], "dead")
-    assert node.post("/api/publishers/1/pause").status == 200
+    node.publisher(f"{receiver.url}/own", max_attempts=1, of_customer="yes")
+    for number, options in enumerate(vendors, 2):
+        node.publisher(
+            f"{receiver.url}/billing-{number}", name=f"billing-{number}", max_attempts=1, **options
+        )
+    active = range(1, 2 + sum("active" not in each for each in vendors))
+    node.publish("dead")
+    for each in active:
+        wait_until(lambda: node.publisher_state(each)["dead"] == 1, "the message is dead")
+        assert node.post(f"/api/publishers/{each}/pause").status == 200
     node.publish("waits")
-    assert node.post("/api/publishers/1/replay", {"state": "dead"}).status == 202
+    for each in active:
+        assert node.post(f"/api/publishers/{each}/replay", {"state": "dead"}).status == 202
+        wait_until(lambda: node.publisher_state(each)["dead"] == 0, "the replay has taken it")
     return limited(node, "orders")
 
 
-def statuses(customer, operation):
-    """Aims the route at what prepare() has made, with its examples and with plain bodies."""
+def steady(value):
+    if isinstance(value, dict):
+        return {name: steady(each) for name, each in value.items() if not VARYING.fullmatch(name)}
+    if isinstance(value, list):
+        return [steady(each) for each in value]
+    if isinstance(value, str):
+        return re.sub(r"\d{4}-[\d\-T:. ]+Z?|\d+(\.\d+)? ?(ms|s|seconds?)\b", "TIME", value)
+    return value
+
+
+def call(customer, method, path, body):
+    headers = {"content-type": "application/json", **bearer(customer.token)}
+    with contextlib.closing(customer.connect()) as connection:
+        connection.request(method, path, None if body is None else json.dumps(body), headers)
+        answer = connection.getresponse()
+        if "json" not in answer.getheader("content-type", "") or "/openapi" in path:
+            return answer.status, None
+        told = steady(json.loads(answer.read() or "null"))
+    if path.startswith("/api/history") and answer.status == 200:
+        told["data"] = [{**each, "id": None} for each in told["data"]]
+    if answer.status == 201:  # The vendor has used up some ids.
+        told["data"] |= {"id": None, "diagnosis": None}
+    return answer.status, told
+
+
+def requests_of(operation):
+    """Aims the route at everything that prepare() has made."""
     path = operation.path.replace("{name}", "orders").replace("{topic}", "orders")
-    if "publisher" in [each["name"] for each in operation.parameters]:
-        path += "?publisher=1"
+    names = [each["name"] for each in operation.parameters]
+    queries = ["", *(f"?{n}={v}" for n in names for v in QUERIES.get(n, ()) if n not in path)]
+    if "publisher" in names:
+        queries += [f"?publisher={each}" for each in IDS]
+    if "topic" in names:
+        queries += [f"?topic=orders&{each[1:]}" for each in queries[1:]]
     bodies = [None]
     if operation.method in ("POST", "PATCH"):
-        bodies = [{}, {"publisher": 1}, *(body for _, body in operation.bodies() if body)]
-    found = set()
-    for identity, body in itertools.product("12" if "/messages/" in path else "1", bodies):
-        headers = {"content-type": "application/json", **bearer(customer.token)}
-        with contextlib.closing(customer.connect()) as connection:
-            text = None if body is None else json.dumps(body)
-            connection.request(operation.method, path.replace("{id}", identity), text, headers)
-            found.add(connection.getresponse().status)
-    return found
+        bodies = [{}, {"dry_run": True}, *({"publisher": each} for each in IDS)]
+        bodies += [body for _, body in operation.bodies() if body]
+    ids = [0] if "{id}" not in path else (1, 2) if "/messages/" in path else reversed(IDS)
+    for identity, query, body in itertools.product(ids, dict.fromkeys(queries), bodies):
+        yield operation.method, path.replace("{id}", str(identity)) + query, body
 
 
-def call_all(customer):
-    """Returns the statuses by route. Deletions come last, and that of the publisher at the end."""
+def all_requests():
+    """Reads come before and after the changes. Nothing is sent, so that both clusters rest."""
     operations = [each for each in openapi.load().operations if each.path != "/api/pull"]
     operations.sort(key=lambda each: (each.method == "DELETE", "publishers" in each.path))
-    return {f"{each.method} {each.path}": statuses(customer, each) for each in operations}
+    found = [request for each in operations for request in requests_of(each)]
+    found = [each for each in found if not re.search(r"publishers/1/(resume|replay)", each[1])]
+    found = [each for each in found if each[:2] != ("PATCH", "/api/publishers/1")]
+    found.append(("POST", "/api/publishers/1/replay", {"dry_run": True}))
+    reads = [each for each in found if each[0] == "GET"]
+    changes = [each for each in found if each[0] not in ("GET", "DELETE")]
+    creations = [each for each in changes if each[1] == "/api/publishers"]
+    changes = [each for each in changes if each not in creations]
+    deletions = [each for each in found if each[0] == "DELETE"]
+    return reads + changes + reads + deletions + reads + creations
+
+
+def is_about_all_publishers(method, path, body):
+    """These would act on the vendor's publishers too, or count them."""
+    decides = method == "POST" and re.fullmatch(r"/api/messages/\d+/(retry|discard)", path)
+    return (decides and body == {}) or path == "/api/stats?topic=orders"
 
 
 def vendors_state(node):
     fields = ("target", "active", "backlog", "dead", "discarded", "updated_at", "of_customer")
-    publisher = node.publisher_state(1)
     return (
-        [publisher[each] for each in fields],
-        [node.message(each)["deliveries"][0]["state"] for each in (1, 2)],
-        [(each["id"], each["state"]) for each in node.get("/api/replays").json()["data"]],
-        node.get("/api/audit?subject=publisher/1").json()["data"],
+        [[node.publisher_state(each)[field] for field in fields] for each in IDS[1:]],
+        [
+            [each for each in node.message(one)["deliveries"] if each["publisher"] in IDS[1:]]
+            for one in (1, 2)
+        ],
+        [node.get(f"/api/replays/{each}").json()["data"]["state"] for each in (2, 3, 4)],
     )
 
 
-@pytest.mark.parametrize("whose", ["no", "confined", "unsigned"])
-def test_no_route_lets_a_customer_act_on_the_vendors_publisher(node, new_receiver, whose):
+@pytest.mark.sanitize
+def test_every_route_answers_as_if_the_vendor_had_no_publishers(new_node, new_receiver):
     receiver = new_receiver(fail(422))
-    customer = prepare(node, receiver, whose)
-    wait_until(lambda: node.publisher_state(1)["dead"] == 0, "the replay has taken the message")
-    before = vendors_state(node)
-    found = call_all(customer)
-    for route in ACTS:
-        assert 403 in found[route] and found[route] <= {400, 403}, (route, found[route])
-    assert found["GET /api/publishers/{id}"] == {200}
-    assert customer.post("/api/pull", {"wait_seconds": 0}).status == 200
-    assert vendors_state(node) == before
-    assert len(receiver.arrived()) == 1
+    shared, alone = new_node(), new_node()
+    beside, without = prepare(shared, receiver, VENDORS), prepare(alone, receiver, ())
+    before = vendors_state(shared)
+    different, served = [], set()
+    for request in all_requests():
+        seen = call(beside, *request)
+        if is_about_all_publishers(*request):
+            assert seen[0] == 403 and "one of yours" in seen[1]["detail"], (request, seen)
+        elif seen != (wanted := call(without, *request)):
+            different.append((request, seen, wanted))
+        if seen[0] < 300:
+            served.add((request[0], re.sub(r"\d+|\?.*", "", request[1])))
+    assert not different, "\n".join(f"{a}\n {b}\n {c}" for a, b, c in different[:10])
+    assert len(served) >= 24, sorted(served)
+    assert vendors_state(shared) == before
 
 
-def test_a_customer_acts_on_a_publisher_that_is_marked_as_its_own(node, new_receiver):
-    found = call_all(prepare(node, new_receiver(fail(422)), "yes"))
-    assert [route for route in ACTS if found[route] <= {400, 403}] == []
+def test_a_customer_gets_no_event_about_the_vendors_publisher(node, new_receiver):
+    customer = prepare(node, new_receiver(fail(422)), VENDORS[:1])
+    with contextlib.closing(customer.connect()) as connection:
+        connection.request("GET", "/api/events?topic=orders", headers=bearer(customer.token))
+        stream = connection.getresponse()
+        assert node.post("/api/publishers/2/resume").status == 200
+        wait_until(lambda: node.publisher_state(2)["dead"] == 2, "both messages are dead")
+        made = node.publisher("http://127.0.0.1:9/", active=False)
+        assert node.delete(f"/api/publishers/{made['id']}").status == 204
+        assert patch(node, 1, description="last").status == 200
+        line = b""
+        while b'"publisher"' not in line:
+            line = stream.readline()
+    assert json.loads(line.removeprefix(b"data:"))["publisher"] == 1
 
 
-def test_a_decision_beside_the_vendors_publisher_must_name_the_customers(node, new_receiver):
-    customer = prepare(node, new_receiver(fail(422)), "no")
-    own = customer.publisher("http://127.0.0.1:9/", active=False)["id"]
-    refused = customer.post("/api/messages/2/discard", {})
-    assert refused.status == 403 and b"name one of those" in refused.body
-    assert customer.post("/api/messages/2/discard", {"publisher": own}).status == 200
-    states = [each["state"] == "discarded" for each in node.message(2)["deliveries"]]
-    assert states == [False, True]
-    assert patch(node, own, of_customer="no").status == 200
-    assert patch(customer, own, description="mine").status == 403
+def test_a_publisher_comes_and_goes_with_of_customer(node, new_receiver):
+    customer = prepare(node, new_receiver(fail(422)), VENDORS[:1])
+    assert customer.post("/api/messages/2/discard", {"publisher": 1}).status == 200
+    assert [each["state"] == "discarded" for each in node.message(2)["deliveries"]] == [True, False]
+    assert patch(node, 1, of_customer="no").status == patch(node, 2, of_customer="yes").status == 200
+    assert patch(customer, 1, description="mine").status == 404
+    assert patch(customer, 2, description="mine").status == 200
+    assert [each["id"] for each in customer.get("/api/publishers").json()["data"]] == [2]

@@ -350,6 +350,8 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     assert vendor.stop() == 0
     vendor.start()
     assert vendor.post(f"/api/publishers/{made}/test").json()["data"]["test"]["class"] == "policy"
-    assert patch(vendor, made, target=f"http://127.0.0.1:{internal.port}/vouched").status == 200
+    vouched = f"http://127.0.0.1:{internal.port}/vouched"
+    assert patch(vendor, made, target=vouched).status == 400
+    assert patch(vendor, made, target=vouched, of_customer="no").status == 200
     vendor.wait_backlog(made)
     assert [each.path for each in internal.arrived()] == ["/own", "/vouched"]

@@ -1770,11 +1770,11 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` may manage the publisher, which it can otherwise only read. That role always creates publishers with `yes`. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` sees and manages the publisher, unless it has `google_audience`. That role always creates publishers with `yes`. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true for the webhook URLs of Slack, Discord and Teams, otherwise false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true if the URL has a long random part or a parameter whose name suggests a credential, or is a webhook of Slack, Discord or Teams. The response then has a warning. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
@@ -1893,11 +1893,11 @@ export interface components {
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
             /**
-             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` may manage the publisher, which it can otherwise only read. That role always creates publishers with `yes`. Default: no.
+             * @description Restricts a publisher whose URL a customer has chosen. `confined`: its URLs lead only to public addresses, and to those in `--customer-allow`. `unsigned`: its requests are never signed with an inbox's secret. `yes`: both, and the role `subscribe` sees and manages the publisher, unless it has `google_audience`. That role always creates publishers with `yes`. Default: no.
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true for the webhook URLs of Slack, Discord and Teams, otherwise false. */
+            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true if the URL has a long random part or a parameter whose name suggests a credential, or is a webhook of Slack, Discord or Teams. The response then has a warning. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.

@@ -4,7 +4,6 @@ import { signal, type Signal } from '@preact/signals'
 import { ask } from '../api/request.ts'
 import type { Publisher, PublisherPage } from '../api/schema.ts'
 import { resource } from './resource.ts'
-import { mayManage } from './session.ts'
 
 export const longestWaiting = { sort: 'oldest_undelivered_at', limit: 100 }
 
@@ -32,12 +31,6 @@ export function nameOf(id: number): string | null {
     const page = resource<PublisherPage>('api/publishers', longestWaiting, false).data.value
     const listed = page?.data.find((one) => one.id === id)
     return listed !== undefined || page?.next_cursor == null ? (listed?.name ?? null) : fetchName(id)
-}
-
-/** Whether one may retry or discard this delivery. If its publisher is not listed, the node decides. */
-export function mayDecide(delivery: { publisher: number; type: string }): boolean {
-    const page = resource<PublisherPage>('api/publishers', longestWaiting, false).data.value
-    return mayManage(page?.data.find(({ id }) => id === delivery.publisher) ?? { type: delivery.type, of_customer: 'yes' })
 }
 
 /** Returns "crm-orders: ", to stand before a target, or nothing. */

@@ -18,12 +18,10 @@ test('an empty cluster leads to a first publisher, which can start paused and si
     await says(page, /^2 stored messages will be sent/)
     assert.deepEqual(await labels(), ['Topic', 'Sends to', 'Target', 'Only new messages'])
 
-    // Typing previews only: no request goes to that host.
-    await page.route('**/preview', (route) => route.fulfill({ status: 400, json: { detail: 'Not now.' } }))
-    await page.getByLabel('Target', { exact: true }).fill('https://hooks.slack.com/services/T/B/x')
-    assert.ok(await page.getByRole('checkbox', { name: 'The URL is a secret' }).isChecked())
+    // Typing previews only: no request goes to that URL.
+    await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/first?token=a`)
+    await page.getByText(/looks like a credential/).waitFor()
     await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/first`)
-    await page.unroute('**/preview')
 
     await unfold(page, 'Which messages', 'Authentication', 'Retries')
     await page.getByLabel('Start paused').check()
