@@ -7,6 +7,9 @@
 /* The start of an attempt's error if the message does not fit its template or Pub/Sub. */
 #define TEXT_NEVER_SENT "never sent: "
 
+/* The start of an attempt's error if the target's certificate is not for its host. */
+#define TEXT_OTHER_HOST "SSL: no alternative certificate subject name matches"
+
 /* The detail of a 404 that means an unknown route, and not a missing object. */
 #define TEXT_NO_SUCH_PATH "There is no such path."
 

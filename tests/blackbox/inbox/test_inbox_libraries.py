@@ -11,6 +11,7 @@ import pytest
 from node import ROOT, free_port, wait_until
 from senders import SECRET
 from steps.inbox import before_an_outage, send
+from steps.publishers import patch
 from vendors import JUDGED, URL, VENDORS, open_inbox
 
 MODULES = os.environ.get("POSTOFFICE_SENDER_MODULES")
@@ -95,3 +96,30 @@ def test_linear_refuses_an_old_body_but_the_publishers_signature_holds(judge, no
     for library, verdict in ("linear", (1, 1)), ("standard", (2, 0)):
         made = node.publisher(f"{judge}/{library}", "in", **options)
         assert delivered_and_dead(node, made) == verdict
+
+
+OWN_HEADERS = {
+    "stripe": {"stripe-signature": "t={{/signature/timestamp}},v1={{/signature/timed_hex}}"},
+    "github": {"x-hub-signature-256": "sha256={{/signature/hex}}"},
+    "shopify": {
+        "x-shopify-hmac-sha256": "{{/signature/base64}}",
+        "x-shopify-topic": "orders/create",
+        "x-shopify-api-version": "2025-01",
+        "x-shopify-shop-domain": "shop.example",
+        "x-shopify-webhook-id": "{{/public_id}}",
+    },
+}
+
+
+@pytest.mark.parametrize("form", ["", "text:"])
+@pytest.mark.parametrize("library", OWN_HEADERS)
+def test_a_library_takes_our_own_signature_also_during_a_rotation(judge, node, library, form):
+    node.topic()
+    made = node.publisher(f"{judge}/{library}", secret=form + SECRET, dead_statuses=[401],
+                          header_templates=OWN_HEADERS[library])
+    # The library keeps its secret, which is the present one, the old one, and the new one in turn.
+    for round_number, secret in enumerate([SECRET, "text:other", form + SECRET], 1):
+        if round_number > 1:
+            assert patch(node, made["id"], {"secret": secret}).status == 200
+        node.publish_many([{"é": number, "total": 9.9} for number in range(8)])
+        assert delivered_and_dead(node, made) == (8 * round_number, 0)

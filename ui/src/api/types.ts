@@ -741,7 +741,7 @@ export interface paths {
         put?: never;
         /**
          * Rotate the signing secret
-         * @description Generates a new secret in the form of the old one. For 24 hours `webhook-signature` is also signed with the old secret, so that the receiver has time to switch. The placeholders `hex`, `base64` and `timed_hex` of `header_templates` switch at once.
+         * @description Generates a new secret in the form of the old one. For 24 hours `webhook-signature` is also signed with the old secret, so that the receiver has time to switch. Meanwhile the placeholders `hex`, `base64` and `timed_hex` of `header_templates` use the secret that the receiver last accepted.
          */
         post: operations["rotateSecret"];
         delete?: never;
@@ -1802,7 +1802,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 64 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
+            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 75 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
             secret?: string | null;
             /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;
@@ -1925,7 +1925,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             } | null;
-            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 64 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
+            /** @description The key that signs requests: `whsec_` and the base64 of 24 to 75 bytes, or `text:` and the key itself. Only the response that sets it shows it. After a change, the old secret also signs `webhook-signature` for 24 hours. Default: requests are not signed, but a new publisher with `of_customer: yes` gets a generated secret. */
             secret?: string | null;
             /** @description `user:password` for HTTP basic authentication at the target. It is never shown. */
             basic_auth?: string | null;

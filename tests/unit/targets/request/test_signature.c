@@ -18,7 +18,7 @@
 
 #define SECRET_TOO_LONG                                                                            \
     "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMD"                     \
-    "EyMzQ1Njc4OTo7PD0+P0A="
+    "EyMzQ1Njc4OTo7PD0+P0BBQkNERUZHSElKSw=="
 
 static void sign(const char *first, const char *second, const char *id, uint64_t timestamp,
                  struct slice body, char value[SIGNATURE_SIZE])
@@ -89,7 +89,7 @@ static void test_invalid_secrets(void **state)
         "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw=",
         "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA=",
         "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA===",
-        SECRET_TOO_LONG, /* 65 bytes */
+        SECRET_TOO_LONG, /* 76 bytes */
     };
     struct signature_key key;
     (void)state;
