@@ -83,7 +83,7 @@ struct message_page {
 
 /* Runs a search. `index` makes it faster and may be NULL: its entries are verified, messages that
  * it lacks are examined, and a damaged index is marked as such and ignored. ERR_NOT_FOUND: no such
- * topic or publisher. ERR_INVALID: a malformed JSON pointer. */
+ * topic or publisher. ERR_INVALID: the terms make no filter. */
 int query_messages(struct view *view, struct index *index, const struct message_query *query,
                    struct arena *arena, struct message_page *ret_page, struct error *error);
 

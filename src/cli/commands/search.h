@@ -10,6 +10,8 @@
     "timeout|connect|dns|tls|policy|http_1xx|http_3xx|http_4xx|http_5xx|"                          \
     "protocol|expired"
 
+/* --attribute and --field, which replays and discards take too. */
+extern const struct flag search_terms[];
 /* All filters of GET /api/messages. */
 extern const struct flag search_filters[];
 /* The columns of a list of messages. */

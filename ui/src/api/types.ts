@@ -3012,8 +3012,10 @@ export interface components {
             status?: number | null;
             /** @description Only messages with this ordering key. */
             key?: string | null;
-            /** @description Only messages whose payload contains this string (case-sensitive). Unlike in a search, white space must match exactly. */
+            /** @description Only messages whose payload contains this string, as in a search. */
             q?: string | null;
+            /** @description Only messages with these attributes and fields, written as in the query of a search: `attr.region=eu&field./total=20`. The replay shows them as its `filter`, and cannot have another. */
+            terms?: string | null;
             /** @description Only messages that match this filter. */
             filter?: components["schemas"]["Filter"] | null;
             /** @description A replay whose `state` names `filtered` normally bypasses the publisher's filter. true applies the current filter anyway, which is what you want after widening it. */
@@ -4010,7 +4012,7 @@ export interface operations {
                     [key: string]: string;
                 };
                 /**
-                 * @description Only messages with these values at JSON pointers of the payload: `field.POINTER=VALUE`, or `field[POINTER]=VALUE`. A value is compared with the JSON text, without the quotes of a string.
+                 * @description Only messages with these values at JSON pointers of the payload: `field.POINTER=VALUE`, or `field[POINTER]=VALUE`. A value finds the string with that text, and the number, true, false or null that it spells. A list or an object returns 400.
                  * @example {
                  *       "/customer/id": "3"
                  *     }
