@@ -3004,6 +3004,10 @@ export interface components {
             from?: unknown;
             /** @description The last message, inclusive, given like `from`. */
             to?: unknown;
+            /** @description Only messages that were received at or after this time, as in a search. It does not matter when a scheduled message became due. */
+            received_from?: string | null;
+            /** @description Only messages that were received at or before this time. */
+            received_to?: string | null;
             /** @description One state or an array of states. For `send`, the default is ambiguous, dead, delivered and filtered, within the publisher's filter: discarded messages are sent only if you name that state. For `discard`, it is pending, retrying, ambiguous and dead. */
             state?: components["schemas"]["DeliveryState"][] | components["schemas"]["DeliveryState"] | null;
             /** @description Only deliveries whose last error is of this class. */
@@ -3255,6 +3259,10 @@ export interface components {
             from: string | number | null;
             /** @description A message id, or a time of publishing. */
             to: string | number | null;
+            /** @description The earliest time of arrival. */
+            received_from?: string | null;
+            /** @description The latest time of arrival. */
+            received_to?: string | null;
             /** @description The selected states. */
             state: components["schemas"]["DeliveryState"][] | null;
             /** @description The class of the last error. */

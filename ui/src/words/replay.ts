@@ -33,6 +33,8 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     const conditions = [
         from === '' ? '' : `from ${from}`,
         to === '' ? '' : `up to ${to}`,
+        request.received_from == null ? '' : `received from ${end(request.received_from, now, zone)}`,
+        request.received_to == null ? '' : `received up to ${end(request.received_to, now, zone)}`,
         request.status == null ? '' : `status ${request.status}`,
         request.class == null ? '' : `error ${request.class}`,
         request.key == null ? '' : `key ${request.key}`,
