@@ -12,6 +12,8 @@ function putBack({ done, delivered, dead, ambiguous, discarded }: Replay): numbe
     return delivered == null ? 0 : done - delivered - (dead ?? 0) - (ambiguous ?? 0) - (discarded ?? 0)
 }
 
+const stillSent = 'To stop the messages that went back into the backlog, pause the publisher and discard them again.'
+
 /** Says how far a replay is, and stops it. */
 export function Progress(props: { replay: Replay }) {
     const { replay } = props
@@ -32,6 +34,7 @@ export function Progress(props: { replay: Replay }) {
                     {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
                     {of === null || of === replay.done ? '' : '. Requests that are in flight still count.'}
                 </small>
+                {putBack(replay) === 0 ? null : <small class="why hold">{term(stillSent)}</small>}
                 <SpaceNotes replay={replay} />
             </div>
         )
@@ -90,11 +93,7 @@ export function Running({ replay, onClose }: { replay: Replay; onClose: () => vo
     return (
         <>
             <Progress replay={replay} />
-            {putBack(replay) === 0 ? null : (
-                <p class="soft">
-                    {term('To stop the messages that went back into the backlog, pause the publisher and discard them again.')}
-                </p>
-            )}
+            {putBack(replay) === 0 || replay.state === 'cancelled' ? null : <p class="soft">{term(stillSent)}</p>}
             {!sends || replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
                     {term('The replay’s queued messages return to their former state, unless they are being sent or were queued by a version before 0.6.0.')}{' '}

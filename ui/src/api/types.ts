@@ -812,7 +812,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent. That happens only behind a message that is still pending, and at a link. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
+         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent: the replay ends all the same, but the response is 409. That happens only behind a message that is still pending, and at a link. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -6072,6 +6072,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
