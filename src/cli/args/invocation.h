@@ -59,7 +59,7 @@ json_t *flag_body(const struct invocation *invocation);
 /* Returns an object with the member names of flag_body(), but without values. It reads no
  * file, because that may be a pipe which flag_body() has emptied. */
 json_t *flag_names(const struct invocation *invocation);
-/* Appends the given PLACE_QUERY flags to the path, as "?a=b&c=d". */
+/* Appends the given PLACE_QUERY and PLACE_SELECTOR flags to the path, as "?a=b&c=d". */
 void flag_query(const struct invocation *invocation, struct encoder *path);
 
 /* Appends the flag or argument that sets a member of the request, such as "--seconds-timeout" for

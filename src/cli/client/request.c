@@ -90,14 +90,29 @@ static int add_credential(json_t *body, const struct invocation_value *value, co
     return json_object_set_new(body, name, credential_read(value->text, ret_why));
 }
 
+/* In attr.NAME=VALUE the pair's name is part of the parameter's name. */
+static void add_term(struct encoder *path, const struct invocation_value *value)
+{
+    const char *equals = strchr(value->text, '=');
+    struct encoder name = {0};
+    encoder_print(&name, "%s%.*s", value->flag->member, (int)(equals - value->text), value->text);
+    path_query(path, encoder_text(&name), equals + 1);
+    encoder_close(&name);
+}
+
 json_t *flag_body(const struct invocation *invocation)
 {
     json_t *body = json_object();
+    struct encoder terms = {0};
+    encoder_u8(&terms, '/');
     for (unsigned i = 0; i < invocation->value_count; i++) {
         const struct invocation_value *value = &invocation->values[i];
-        if (value->flag->place != PLACE_BODY)
+        if (value->flag->place != PLACE_BODY && value->flag->place != PLACE_SELECTOR)
             continue;
-        if (value->flag->kind == FLAG_CREDENTIAL && value->text[0] != '\0') {
+        if (value->flag->place == PLACE_SELECTOR && value->flag->kind == FLAG_PAIR) {
+            add_term(&terms, value);
+            json_object_set_new(body, "terms", json_string(encoder_text(&terms) + strlen("/?")));
+        } else if (value->flag->kind == FLAG_CREDENTIAL && value->text[0] != '\0') {
             const char *why;
             if (add_credential(body, value, &why) != 0)
                 usage_error(invocation, "--%s: nothing can be read from %s: %s", value->flag->name,
@@ -110,6 +125,7 @@ json_t *flag_body(const struct invocation *invocation)
             usage_error(invocation, "--%s is not UTF-8", value->flag->name);
         }
     }
+    encoder_close(&terms);
     return body;
 }
 
@@ -130,7 +146,7 @@ void flag_query(const struct invocation *invocation, struct encoder *path)
     for (unsigned i = 0; i < invocation->value_count; i++) {
         const struct invocation_value *value = &invocation->values[i];
         const struct flag *flag = value->flag;
-        if (flag->place != PLACE_QUERY)
+        if (flag->place != PLACE_QUERY && flag->place != PLACE_SELECTOR)
             continue;
         char name[64];
         member_name(flag, name, sizeof name);
@@ -148,12 +164,7 @@ void flag_query(const struct invocation *invocation, struct encoder *path)
             path_query(path, name, value->text != NULL ? value->text : "true");
             continue;
         }
-        /* In attr.NAME=VALUE the pair's name is part of the parameter's name. */
-        const char *equals = strchr(value->text, '=');
-        struct encoder parameter = {0};
-        encoder_print(&parameter, "%s%.*s", name, (int)(equals - value->text), value->text);
-        path_query(path, encoder_text(&parameter), equals + 1);
-        encoder_close(&parameter);
+        add_term(path, value);
     }
 }
 

@@ -7,8 +7,6 @@
 
 /* The flags that select messages for POST /api/publishers/ID/replay. */
 extern const struct flag replay_filters[];
-/* Returns the body of that request. */
-json_t *replay_body(const struct invocation *invocation);
 
 /* Polls /api/replays/ID at `path` until the replay has ended, and returns the last answer. Shows
  * the progress if standard error is a terminal. Once the replay is known to run (`started`), it

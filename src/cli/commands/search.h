@@ -5,13 +5,8 @@
 #include "src/cli/args/subcommand.h"
 #include "src/cli/term/grid.h"
 
-/* The choices of --class. */
-#define FAILURE_CLASSES                                                                            \
-    "timeout|connect|dns|tls|policy|http_1xx|http_3xx|http_4xx|http_5xx|"                          \
-    "protocol|expired"
-
-/* --attribute and --field, which replays and discards take too. */
-extern const struct flag search_terms[];
+/* The filters that replays and discards take too. */
+extern const struct flag search_selectors[];
 /* All filters of GET /api/messages. */
 extern const struct flag search_filters[];
 /* The columns of a list of messages. */
