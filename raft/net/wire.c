@@ -131,25 +131,6 @@ bool wire_is_open(const struct wire *wire)
     return poll(&polled, 1, 0) == 0;
 }
 
-static bool is_loopback(const struct sockaddr_storage *socket)
-{
-    struct ip_address address;
-    return ip_address_of_socket((const struct sockaddr *)socket, &address, NULL) &&
-           ip_address_is_loopback(&address);
-}
-
-bool wire_is_loopback(const struct wire *wire)
-{
-    struct sockaddr_storage own = {0};
-    struct sockaddr_storage its = {0};
-    socklen_t size = sizeof own;
-    if (getsockname(file_of(wire), (struct sockaddr *)&own, &size) != 0)
-        return false;
-    size = sizeof its;
-    return getpeername(file_of(wire), (struct sockaddr *)&its, &size) == 0 && is_loopback(&own) &&
-           is_loopback(&its);
-}
-
 /* ---- Reading and writing ---- */
 
 static int failed(struct error *error, const char *what)

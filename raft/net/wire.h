@@ -34,9 +34,6 @@ void wire_close(struct wire *wire); /* Any thread may call it. A zeroed wire is 
 /* Returns false if the other side is known to have closed the connection. Does not block. */
 bool wire_is_open(const struct wire *wire);
 
-/* Returns whether both ends are loopback addresses. */
-bool wire_is_loopback(const struct wire *wire);
-
 /* Writes all the bytes. */
 int wire_write(struct wire *wire, struct slice bytes, struct error *error);
 /* Reads exactly `length` bytes. */

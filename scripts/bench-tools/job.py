@@ -12,7 +12,6 @@ import random
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -27,7 +26,7 @@ from job_writes import BATCH, add_keys, bench_writes, keys_flag, programs
 from large import memory_group, restart
 from nodes import MEMBERS, TOPIC, Cluster, Node, free_port
 
-PARTS = ("rates", "secret", "jetstream", "keys", "writes", "latency", "expiry")
+PARTS = ("rates", "jetstream", "keys", "writes", "latency", "expiry")
 USUAL_KEYS = 1_000_000
 CONNECTIONS = 256
 IN_FLIGHT = 1024
@@ -190,23 +189,6 @@ def bench_rates(arguments: argparse.Namespace) -> None:
             print_row(load.name, take_turns(arguments.seconds, sides))
 
 
-def bench_secret(arguments: argparse.Namespace) -> None:
-    """A cluster secret encrypts the traffic between the nodes."""
-    with tempfile.NamedTemporaryFile("w") as secret:
-        print(os.urandom(16).hex(), file=secret, flush=True)
-        flags = [*arguments.flags, f"--cluster-secret-file={secret.name}"]
-        changed = argparse.Namespace(**{**vars(arguments), "flags": flags})
-        with (
-            prepared(arguments, arguments.binary, arguments.keys) as plain,
-            prepared(changed, arguments.binary, arguments.keys) as encrypted,
-        ):
-            sides = [partial(measure, cluster, WHOLE_JOB) for cluster in (plain, encrypted)]
-            found = take_turns(arguments.seconds, sides)
-    print_head("the whole job", "the first row")
-    for title, turns in zip(("without a cluster secret", "with one"), found, strict=True):
-        print_row(title, [turns, found[0]])
-
-
 def measure_jetstream(parent: str | None, synced: bool) -> Figures:
     """Each turn has new servers: what the last one left unacknowledged would block the consumer."""
     with contextlib.closing(jetstream.JetStream(parent, free_port, synced)) as servers:
@@ -328,8 +310,6 @@ def bench(arguments: argparse.Namespace) -> None:
     parts = arguments.job_part or PARTS
     if "rates" in parts:
         bench_rates(arguments)
-    if "secret" in parts:
-        bench_secret(arguments)
     if "jetstream" in parts:
         bench_jetstream(arguments)
     if "keys" in parts and (arguments.job_part or arguments.keys != USUAL_KEYS):

@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 TOPIC = "bench"
+CLUSTER_SECRET = os.urandom(16).hex()
 MEMBERS = 3
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 
@@ -66,6 +67,7 @@ class Node:
                 ],
                 stdout=log,
                 stderr=log,
+                env={"POSTOFFICE_CLUSTER_SECRET": CLUSTER_SECRET, **os.environ},
             )
         return self
 

@@ -80,7 +80,8 @@ static void connect_client(uint8_t chosen, struct ssl_ctx_st *tls)
         setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &small, sizeof small);
     client_fd = pair[0];
     received.length = 0;
-    threads_serve(site->server->threads, pair[1], (struct ip_address){0}, tls, chosen & SPARE);
+    threads_serve(site->server->threads, pair[1], (struct ip_address){0}, tls, chosen & SPARE,
+                  false);
 }
 
 /* Returns whether the client has received something. */

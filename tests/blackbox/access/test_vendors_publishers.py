@@ -11,6 +11,7 @@ import openapi
 from node import wait_until
 from receiver import fail
 from steps.access import bearer, limited, new_token, patch
+from steps.upgrade import differences
 
 # Publisher 1 is the customer's. These follow it.
 VENDORS = (
@@ -35,7 +36,7 @@ QUERIES = {
 # What differs between any two clusters: times, rates, random values, and places in the log.
 VARYING = re.compile(
     r"(.*_)?(at|ms|seconds|second|until|since|index|cursor|secret|time)"
-    r"|request_id|public_id|points|headers|body|from|to"
+    r"|request_id|public_id|points|(response_)?headers|body|from|to"
 )
 
 
@@ -85,6 +86,12 @@ def call(customer, method, path, body):
     return answer.status, told
 
 
+def harmless(example):
+    """Keeps an example of a publisher from sending anything."""
+    is_publisher = isinstance(example, dict) and str(example.get("target")).startswith("http")
+    return {**example, "target": "http://127.0.0.1:9/", "active": False} if is_publisher else example
+
+
 def requests_of(operation):
     """Aims the route at everything that prepare() has made."""
     path = operation.path.replace("{name}", "orders").replace("{topic}", "orders")
@@ -97,7 +104,7 @@ def requests_of(operation):
     bodies = [None]
     if operation.method in ("POST", "PATCH"):
         bodies = [{}, {"dry_run": True}, *({"publisher": each} for each in IDS)]
-        bodies += [body for _, body in operation.bodies() if body]
+        bodies += [harmless(body) for _, body in operation.bodies() if body]
     ids = [0] if "{id}" not in path else (1, 2) if "/messages/" in path else reversed(IDS)
     for identity, query, body in itertools.product(ids, dict.fromkeys(queries), bodies):
         yield operation.method, path.replace("{id}", str(identity)) + query, body
@@ -149,10 +156,10 @@ def test_every_route_answers_as_if_the_vendor_had_no_publishers(new_node, new_re
         if is_about_all_publishers(*request):
             assert seen[0] == 403 and "one of yours" in seen[1]["detail"], (request, seen)
         elif seen != (wanted := call(without, *request)):
-            different.append((request, seen, wanted))
+            different.append((request, differences(list(wanted), list(seen)) or seen))
         if seen[0] < 300:
             served.add((request[0], re.sub(r"\d+|\?.*", "", request[1])))
-    assert not different, "\n".join(f"{a}\n {b}\n {c}" for a, b, c in different[:10])
+    assert not different, "\n".join(map(str, different[:10]))
     assert len(served) >= 24, sorted(served)
     assert vendors_state(shared) == before
 

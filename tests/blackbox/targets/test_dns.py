@@ -355,3 +355,27 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     assert patch(vendor, made, target=vouched, of_customer="no").status == 200
     vendor.wait_backlog(made)
     assert [each.path for each in internal.arrived()] == ["/own", "/vouched"]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_stray_record_blocks_only_its_own_address(server, new_receiver, request, order):
+    """The vendor has left a connection to the address that is forbidden to the customer."""
+    internal, outside = new_receiver(ok), new_receiver(ok, host="127.0.0.2")
+    outside.down()
+    outside.port = internal.port
+    outside.up()
+    server.addresses = {"both.test": ["127.0.0.1"]}
+    vendor = server.make()
+    vendor.customer_allow = "127.0.0.2"
+    request.addfinalizer(vendor.remove)
+    request.addfinalizer(vendor.close)
+    vendor.start()
+    url = f"http://both.test:{internal.port}"
+    for topic, whose in (("own", "no"), ("theirs", "yes")):
+        vendor.topic(topic)
+        vendor.publisher(f"{url}/{topic}", topic, of_customer=whose, seconds_retry=1)
+    vendor.publish(1, "own")
+    vendor.wait_backlog(1)
+    server.addresses["both.test"] = ["127.0.0.1", "127.0.0.2"][::order]
+    outside.wait_messages([vendor.publish(number, "theirs")["id"] for number in range(5)])
+    assert [each.path for each in internal.arrived()] == ["/own"]

@@ -109,6 +109,8 @@ static struct ssl_ctx_st *issue(struct authority *authority, enum secure_mode mo
     return mode == SECURE_OFF ? NULL : authority_issue(authority, host, 9);
 }
 
+#define SECRET "a secret of the cluster"
+
 /* One join request, with the secrets that both sides have. */
 static void play(enum join_verdict verdict, const char *secret, const char *known)
 {
@@ -168,7 +170,7 @@ static void test_a_request_is_answered_with_words(void **state)
 static void test_a_state_comes_behind_the_answer(void **state)
 {
     (void)state;
-    play(JOIN_SNAPSHOT, "", "");
+    play(JOIN_SNAPSHOT, SECRET, SECRET);
     assert_int_equal(house.rc, 0);
     assert_int_equal(house.state_bytes, STATE_BYTES);
 }
@@ -194,7 +196,7 @@ static void test_with_tls(void **state)
     for (unsigned i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         tls.member = modes[i][0];
         tls.client = modes[i][1];
-        play(JOIN_SNAPSHOT, "", "");
+        play(JOIN_SNAPSHOT, SECRET, SECRET);
         assert_int_equal(house.rc, 0);
         assert_int_equal(house.state_bytes, STATE_BYTES);
         assert_string_equal(house.heard.address, "node3.example:4001");
@@ -211,14 +213,14 @@ static void test_tls_that_does_not_fit(void **state)
     for (unsigned i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         tls.member = modes[i][0];
         tls.client = modes[i][1];
-        play(JOIN_SNAPSHOT, "", "");
+        play(JOIN_SNAPSHOT, SECRET, SECRET);
         assert_int_not_equal(house.rc, 0);
         assert_int_equal(house.from, 0);
     }
     /* It says that it is node3.example. */
     tls.member = tls.client = SECURE_REQUIRE;
     tls.name = "node4.example";
-    play(JOIN_SNAPSHOT, "", "");
+    play(JOIN_SNAPSHOT, SECRET, SECRET);
     assert_int_not_equal(house.rc, 0);
     assert_int_equal(house.from, 0);
     tls.member = tls.client = SECURE_OFF;

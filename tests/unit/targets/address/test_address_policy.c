@@ -57,6 +57,7 @@ static void test_refused_by_default(void **state)
         {"168.63.129.16", "metadata"},
         {"fd00:ec2::254", "metadata"},
         {"fd20:ce::254", "metadata"},
+        {"fd00:a9fe:a9fe::1", "metadata"},
         {"169.254.0.1", "link-local"},
         {"fe80::1", "link-local"},
         {"febf::1", "link-local"},
@@ -103,14 +104,16 @@ static void test_loopback(void **state)
 
 static void test_private_ranges(void **state)
 {
-    static const char *const all[] = {"10.0.0.1",        "172.16.0.1",        "172.31.255.255",
-                                      "192.168.9.9",     "100.64.0.1",        "198.18.0.1",
-                                      "fc00::1",         "fdff::1",           "fec0::1",
-                                      "::ffff:10.1.1.1", "64:ff9b::10.0.0.1", "2002:c0a8:101::1"};
-    static const char *const public[] = {"1.1.1.1",        "172.15.255.255",  "172.32.0.1",
-                                         "11.0.0.1",       "192.169.0.1",     "100.128.0.1",
-                                         "9.9.9.9",        "2606:4700::1111", "2a00::1",
-                                         "::ffff:8.8.8.8", "64:ff9b::8.8.8.8"};
+    static const char *const all[] = {
+        "10.0.0.1",     "172.16.0.1",      "172.31.255.255",    "192.168.9.9",
+        "100.64.0.1",   "198.18.0.1",      "fc00::1",           "fdff::1",
+        "fec0::1",      "::ffff:10.1.1.1", "64:ff9b::10.0.0.1", "2002:c0a8:101::1",
+        "34.118.224.0", "34.118.239.255",  "2001:2::1",         "3fff:fff::1",
+        "5f00::1"};
+    static const char *const public[] = {
+        "1.1.1.1",          "172.15.255.255", "172.32.0.1",      "11.0.0.1",   "192.169.0.1",
+        "100.128.0.1",      "9.9.9.9",        "2606:4700::1111", "2a00::1",    "::ffff:8.8.8.8",
+        "64:ff9b::8.8.8.8", "34.118.223.255", "34.118.240.0",    "2001:2:1::1"};
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         expect(&open_policy, all[i], NULL);
