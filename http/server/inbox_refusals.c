@@ -162,9 +162,7 @@ void inbox_refusals_take_news(struct inbox_refusals *refusals, struct encoder *o
     }
 }
 
-void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
-                             void (*added)(void *context, const struct inbox_refusal *refusal),
-                             void *context)
+void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news)
 {
     struct decoder in = decoder_of(news);
     while (decoder_left(&in) > 0) {
@@ -173,7 +171,6 @@ void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
         if (in.failed)
             return;
         enter(refusals, refusal)->refusal.count = refusal.count;
-        added(context, &refusal);
     }
 }
 

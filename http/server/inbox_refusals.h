@@ -17,8 +17,6 @@
 struct inbox_refusal {
     uint32_t topic_id;
     uint32_t node_id;
-    /* The answer's status; 200: the webhook was dropped, because it had a known id but another
-     * body. */
     uint16_t status;
     uint64_t count;
     uint64_t last_ms;
@@ -41,10 +39,8 @@ void inbox_refusals_add(struct inbox_refusals *refusals, struct inbox_refusal re
 
 /* Appends the entries that inbox_refusals_add() has changed since the last call. */
 void inbox_refusals_take_news(struct inbox_refusals *refusals, struct encoder *out);
-/* Adds another node's news, and calls added() for each entry. It stops at a malformed entry. */
-void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news,
-                             void (*added)(void *context, const struct inbox_refusal *refusal),
-                             void *context);
+/* Adds another node's news. It stops at a malformed entry. */
+void inbox_refusals_add_news(struct inbox_refusals *refusals, struct slice news);
 
 /* Writes a topic's entries as a list, the newest first. */
 void inbox_refusals_write(const struct inbox_refusals *refusals, uint32_t topic_id,

@@ -34,13 +34,12 @@ struct inbox {
     uint64_t recent;   /* Refusals that count for TROUBLE_ONLY_REFUSES. */
     uint64_t last_refused_ms;
     uint64_t too_large_ms;
-    uint64_t reused_ms;
-    uint64_t reported_ms[TROUBLE_ID_REUSED + 1];
+    uint64_t reported_ms[TROUBLE_TOO_LARGE + 1];
 };
 
 const char *inbox_trouble_text(enum inbox_trouble trouble)
 {
-    static const char *const texts[] = {NULL, "only_refuses", "too_large", "id_reused"};
+    static const char *const texts[] = {NULL, "only_refuses", "too_large"};
     return texts[trouble];
 }
 
@@ -120,12 +119,6 @@ void inbox_watch_count_keyless(struct inbox_watch *watch, const struct topic *to
     inbox->keyless.all++;
 }
 
-void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms)
-{
-    if (watch->find(watch->context, topic_id) != NULL)
-        inbox_of(watch, topic_id)->reused_ms = now_ms;
-}
-
 /* ---- Other nodes ---- */
 
 static void news_serialize(struct serializer *s, uint32_t *topic_id, struct counts *counts)
@@ -190,9 +183,7 @@ static enum inbox_trouble trouble_of(const struct inbox *inbox, uint64_t now_ms)
 {
     if (inbox->recent >= REFUSALS_MIN && is_within(inbox->last_refused_ms, DAY_MS, now_ms))
         return TROUBLE_ONLY_REFUSES;
-    if (is_within(inbox->too_large_ms, HOUR_MS, now_ms))
-        return TROUBLE_TOO_LARGE;
-    return is_within(inbox->reused_ms, DAY_MS, now_ms) ? TROUBLE_ID_REUSED : TROUBLE_NONE;
+    return is_within(inbox->too_large_ms, HOUR_MS, now_ms) ? TROUBLE_TOO_LARGE : TROUBLE_NONE;
 }
 
 void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *report,
@@ -202,12 +193,11 @@ void inbox_watch_tick(struct inbox_watch *watch, uint64_t now_ms, inbox_report *
     for (uint32_t id = 0; (inbox = table_next(&watch->inboxes, &id)) != NULL;) {
         const struct topic *topic = watch->find(watch->context, id);
         enum inbox_trouble trouble = trouble_of(inbox, now_ms);
-        uint64_t last_ms = trouble == TROUBLE_ID_REUSED ? inbox->reused_ms : inbox->last_refused_ms;
         uint64_t *reported_ms = &inbox->reported_ms[trouble];
         if (topic == NULL || topic->options.inbox.kind == INBOX_NONE) {
             table_set(&watch->inboxes, id, NULL);
             free(inbox);
-        } else if (trouble != TROUBLE_NONE && last_ms > *reported_ms &&
+        } else if (trouble != TROUBLE_NONE && inbox->last_refused_ms > *reported_ms &&
                    !is_within(*reported_ms, HOUR_MS, now_ms)) {
             *reported_ms = now_ms;
             report(context, topic, trouble);
@@ -289,9 +279,8 @@ void inbox_watch_write_metrics(const struct inbox_watch *watch, uint64_t now_ms,
             write_series(out, "requests_total", watch->find(watch->context, id), "result",
                          results[i], inbox->own[i]);
     write_keyless(watch, out);
-    encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that keeps refusing, has "
-                       "refused a request for its size in the last hour, or has dropped one "
-                       "with a known id and another body in the last day.\n"
+    encoder_print(out, "# HELP postoffice_inbox_trouble 1 for an inbox that keeps refusing, or has "
+                       "refused a request for its size in the last hour.\n"
                        "# TYPE postoffice_inbox_trouble gauge\n");
     const struct topic *topic;
     enum inbox_trouble trouble;

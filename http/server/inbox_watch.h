@@ -5,8 +5,6 @@
  * - `only_refuses` begins after five refusals, even with good requests in between. It ends with a
  *   good request at least an hour after the last refusal, or else a day after that refusal.
  * - `too_large` begins after one 413, and lasts an hour.
- * - `id_reused` begins after one webhook with a known id and another body, even from a sender that
- *   only changes a counter in its retries. It lasts a day.
  *
  * To ignore scanners, a refusal counts only if the request has a token or one of the sender's own
  * headers. Other 401s count only while nothing has been accepted for a day, or since the node
@@ -38,7 +36,7 @@ enum inbox_result {
     INBOX_RESULTS,
 };
 
-enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE, TROUBLE_ID_REUSED };
+enum inbox_trouble { TROUBLE_NONE, TROUBLE_ONLY_REFUSES, TROUBLE_TOO_LARGE };
 /* Returns the trouble's name in the API, or NULL for TROUBLE_NONE. */
 const char *inbox_trouble_text(enum inbox_trouble trouble);
 
@@ -55,8 +53,6 @@ void inbox_watch_count(struct inbox_watch *watch, const struct topic *topic,
                        enum inbox_result result, bool resembles_sender, uint64_t now_ms);
 /* Counts a stored webhook in which inbox_key has found nothing. */
 void inbox_watch_count_keyless(struct inbox_watch *watch, const struct topic *topic);
-/* Notes that any node has dropped a webhook with a known id and another body. */
-void inbox_watch_note_reused_id(struct inbox_watch *watch, uint32_t topic_id, uint64_t now_ms);
 
 void inbox_watch_take_news(struct inbox_watch *watch, struct encoder *out);
 /* Adds the counts in another node's news. It stops at a malformed entry. */

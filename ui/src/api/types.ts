@@ -1412,7 +1412,7 @@ export interface components {
             inbox_secret?: string | null;
             /** @description Further request headers to store as attributes. A final `*` is a wildcard, as in `ce-*`. */
             inbox_headers?: string[] | null;
-            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the id by which webhooks are deduplicated. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the webhook's id. A webhook with a known id and the same body is a duplicate. Default: none. */
             inbox_id?: string | null;
             /** @description With `inbox_id`: the header or JSON pointer that identifies the sender, so that two senders may use the same ids. Default: that of CloudEvents or Pub/Sub. */
             inbox_scope?: string | null;
@@ -1477,7 +1477,7 @@ export interface components {
             inbox_secret?: string | null;
             /** @description Further request headers to store as attributes. A final `*` is a wildcard, as in `ce-*`. */
             inbox_headers?: string[] | null;
-            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the id by which webhooks are deduplicated. Default: none. */
+            /** @description For `token` and `hmac`: the header, or the JSON pointer into the body, with the webhook's id. A webhook with a known id and the same body is a duplicate. Default: none. */
             inbox_id?: string | null;
             /** @description With `inbox_id`: the header or JSON pointer that identifies the sender, so that two senders may use the same ids. Default: that of CloudEvents or Pub/Sub. */
             inbox_scope?: string | null;
@@ -1582,10 +1582,10 @@ export interface components {
                  */
                 without_key: number;
                 /**
-                 * @description The inbox's problem, if any: it keeps refusing requests, a body was too large, or a known id came with another body.
+                 * @description The inbox's problem, if any: it keeps refusing requests, or a body was too large.
                  * @enum {string|null}
                  */
-                trouble: "only_refuses" | "too_large" | "id_reused" | null;
+                trouble: "only_refuses" | "too_large" | null;
             } | null;
             /**
              * Format: date-time

@@ -5,9 +5,6 @@ import type { Publisher, Topic } from '../api/schema.ts'
 export function inboxTrouble(topic: Pick<Topic, 'inbox_requests'>): string | undefined {
     const trouble = topic.inbox_requests?.trouble
     if (trouble == null) return undefined
-    if (trouble === 'id_reused') {
-        return 'The topic’s inbox has dropped a webhook that had a known id but a different body. Check that the option inbox_id identifies each event.'
-    }
     const what = trouble === 'too_large' ? 'has refused a webhook that was too large' : 'has refused several webhooks'
     return `The topic’s inbox ${what}. Some senders never retry.`
 }

@@ -194,17 +194,11 @@ static void test_refusals_are_bounded_and_the_oldest_go(void **state)
     inbox_refusals_close(&refusals);
 }
 
-static void on_added(void *context, const struct inbox_refusal *refusal)
-{
-    (void)context;
-    assert_true(refusal->count > 0);
-}
-
 static void tell(struct inbox_refusals *from, struct inbox_refusals *to, size_t lost_bytes)
 {
     struct encoder news = {0};
     inbox_refusals_take_news(from, &news);
-    inbox_refusals_add_news(to, slice_of(news.data, news.length - lost_bytes), on_added, NULL);
+    inbox_refusals_add_news(to, slice_of(news.data, news.length - lost_bytes));
     news.length = 0;
     inbox_refusals_take_news(from, &news);
     assert_int_equal(news.length, 0);
