@@ -6364,10 +6364,10 @@ export interface operations {
                     "application/json": {
                         data: {
                             /**
-                             * @description `none`: the leader has no file. `held`: the cluster was restored, so changes that would start deliveries are held back. `differs`: something that the file defines was changed manually.
+                             * @description `none`: the leader has no file. `waiting`: most members do not have the leader's file. `held`: the cluster was restored, so changes that would start deliveries are held back. `differs`: something that the file defines was changed manually.
                              * @enum {string}
                              */
-                            state: "none" | "applying" | "applied" | "held" | "failed" | "differs";
+                            state: "none" | "applying" | "applied" | "waiting" | "held" | "failed" | "differs";
                             /** @description Why a part of the file is not applied. */
                             reason: string | null;
                         };
