@@ -119,3 +119,17 @@ const struct idempotency *idempotency_key_own(struct request *request, const str
     }
     return remember(request, IDEMPOTENT_BATCH, own->idempotency_key, line);
 }
+
+const struct idempotency *idempotency_key_in_body(struct request *request,
+                                                  const struct body_line *own,
+                                                  struct problem *problem)
+{
+    struct slice header, line = request->body;
+    if (find_key(request, problem, &header) && !slice_equal(header, own->idempotency_key))
+        problem_field(problem, "idempotency_key",
+                      "differs from the header Idempotency-Key: send only one of them");
+    if (problem->status != 0)
+        return NULL;
+    line.length -= line.data[line.length - 1] == '\n'; /* A batch hashes its lines without that. */
+    return idempotency_key_own(request, own, line, problem);
+}

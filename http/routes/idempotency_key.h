@@ -24,5 +24,10 @@ const struct idempotency *idempotency_key_line(struct request *request, struct s
  * its traceparent, because a repetition may have another. */
 const struct idempotency *idempotency_key_own(struct request *request, const struct body_line *own,
                                               struct slice line, struct problem *problem);
+/* Does the same for a single message, which may so repeat a line of a batch. A header must have the
+ * same key. */
+const struct idempotency *idempotency_key_in_body(struct request *request,
+                                                  const struct body_line *own,
+                                                  struct problem *problem);
 
 #endif

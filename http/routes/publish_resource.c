@@ -68,6 +68,15 @@ struct slice publish_trace(struct request *request)
     return arena_copy(&request->arena, slice_of(text, TRACE_PARENT_LENGTH));
 }
 
+struct slice publish_own_trace(struct request *request, const struct body_line *own,
+                               struct slice otherwise)
+{
+    char text[TRACE_PARENT_LENGTH + 1];
+    if (own->traceparent.length == 0 || !trace_parent_read(own->traceparent, text))
+        return otherwise;
+    return arena_copy(&request->arena, slice_of(text, TRACE_PARENT_LENGTH));
+}
+
 static void publish_one(struct request *request, enum body_schedule schedule,
                         enum idempotent_route route, request_finish finish)
 {
@@ -75,11 +84,14 @@ static void publish_one(struct request *request, enum body_schedule schedule,
     struct problem problem = {0};
     struct message message;
     struct backend_publish publish;
+    struct body_line own;
     request_body_message(request->body, schedule, request_limits(request), &request->arena,
-                         request_scratch(request), &problem, &message, &publish);
+                         request_scratch(request), &problem, &message, &publish, &own);
     identity_check_topic(request, publish.topic, &problem);
-    publish.idempotency = idempotency_key_read(request, route, &problem);
-    publish.traceparent = publish_trace(request);
+    publish.idempotency = own.idempotency_key.length > 0
+                              ? idempotency_key_in_body(request, &own, &problem)
+                              : idempotency_key_read(request, route, &problem);
+    publish.traceparent = publish_own_trace(request, &own, publish_trace(request));
     if (request_failed(request, &problem))
         return;
     request->content_hash = id_source_of(&message).content;

@@ -64,7 +64,6 @@ struct http_server {
     struct inbox_door door;
     struct events events;
     struct traffic traffic;
-    struct log_throttle ignored_fields;
     struct encoder scratch;
     struct gzip *gzip;        /* The compressor for small answers; NULL until the first one. */
     size_t compressing_bytes; /* The bytes of the large answers that are being compressed. */

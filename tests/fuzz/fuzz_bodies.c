@@ -67,10 +67,10 @@ static void read_messages(struct desk *desk, struct slice body, unsigned which)
     request_body_test(body, false, &limits, &desk->arena, &(struct problem){0}, &message);
     if (which == 0)
         request_body_message(body, BODY_NOW_OR_LATER, &limits, &desk->arena, &desk->attributes,
-                             &desk->problem, &message, &publish);
+                             &desk->problem, &message, &publish, &(struct body_line){0});
     else if (which == 1)
         request_body_message(body, BODY_LATER, &limits, &desk->arena, &desk->attributes,
-                             &desk->problem, &message, &publish);
+                             &desk->problem, &message, &publish, &(struct body_line){0});
     else
         request_body_bulk(body, &limits, &desk->arena, &desk->attributes, &desk->problem, &publish);
     if (desk->problem.status == 0)

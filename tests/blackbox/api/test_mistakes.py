@@ -49,13 +49,14 @@ def test_a_misspelt_field_is_refused_with_its_likely_name(shared, name, route):
 
 
 @pytest.mark.parametrize("route", MESSAGE_ROUTES)
-def test_a_message_with_a_field_of_its_producer_is_stored(shared, name, route):
+def test_a_message_with_any_unknown_field_is_refused(shared, name, route, seed):
     shared.topic(name)
-    extra = {"id": 1, "type": "a", "source": "b", "timestamp": 2, "metadata": {}}
-    extra |= {"topic_id": 3, "payload_id": 4}  # These are no misspellings beside the right names.
-    answer = shared.post(f"/api/{route}", {**extra, "topic": name, **MESSAGE})
-    assert answer.status == 201
-    assert [each["pointer"][1:] for each in answer.json()["warnings"]] == [*extra]
+    made_up = ["".join(seed.sample("abcdefghijklmnopqrstuvwxyz_", 6)) for _ in range(10)]
+    for field in ["delay_seconds", "send_at", "ordering_key", "id", "topic_id", *made_up]:
+        answer = shared.post(f"/api/{route}", {field: 1, "topic": name, **MESSAGE})
+        assert answer.status == 400 and [*answer.errors] == [field], answer
+    topic = shared.get(f"/api/topics/{name}").json()["data"]
+    assert (topic["messages"], topic["scheduled"]) == (0, 0)
 
 
 def apply(node, path, file, *flags):

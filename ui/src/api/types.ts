@@ -59,7 +59,7 @@ export interface paths {
         put?: never;
         /**
          * Publish a batch
-         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead (not with `group`), and its own `traceparent`.
+         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead, but not with `group`.
          */
         post: operations["publishBatch"];
         delete?: never;
@@ -1355,11 +1355,11 @@ export interface components {
             };
             warnings?: components["schemas"]["Warnings"];
         };
-        /** @description Unknown fields of a message that were ignored, and values that are probably a mistake. Absent if there are none. */
+        /** @description Values that are probably a mistake. Absent if there are none. */
         Warnings: {
             /**
              * @description The field, as a JSON pointer.
-             * @example /atributes
+             * @example /target
              */
             pointer: string;
             detail: string;
@@ -2593,7 +2593,7 @@ export interface components {
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
-        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400. */
         MessagePublish: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2607,8 +2607,12 @@ export interface components {
             key?: string | null;
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
+            /** @description An idempotency key, as in a line of a batch. The header `Idempotency-Key` may only repeat it. */
+            idempotency_key?: string | null;
+            /** @description Takes the place of the header `traceparent`. */
+            traceparent?: string | null;
         };
-        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400. */
         MessagePublishBulk: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2623,7 +2627,7 @@ export interface components {
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at?: string | null;
         };
-        /** @description An unknown field returns 400 if it resembles one of these that is missing. Any other is ignored, and listed in `warnings`. */
+        /** @description An unknown field returns 400. */
         MessageSchedule: {
             /** @description The name of an existing topic. */
             topic: components["schemas"]["TopicName"];
@@ -2637,6 +2641,10 @@ export interface components {
             key?: string | null;
             /** @description The earliest time of delivery, in RFC 3339. Without an offset it is UTC, and a space may replace the `T`. */
             schedule_at: string;
+            /** @description An idempotency key, as in a line of a batch. The header `Idempotency-Key` may only repeat it. */
+            idempotency_key?: string | null;
+            /** @description Takes the place of the header `traceparent`. */
+            traceparent?: string | null;
         };
         Published: {
             /**
@@ -2645,7 +2653,6 @@ export interface components {
              */
             id: number;
             public_id: components["schemas"]["PublicId"];
-            warnings?: components["schemas"]["Warnings"];
         };
         /**
          * @description The kind of problem.
