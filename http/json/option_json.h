@@ -16,9 +16,6 @@
 uint64_t options_read(const struct option_table *table, struct body_fields *fields,
                       bool skips_masks, void *options);
 
-/* Returns the set of numbers, choices and booleans that the body leaves blank. */
-uint64_t options_blank(const struct option_table *table, const struct body_fields *fields);
-
 /* Writes the option as a member, unless it is internal. A secret is masked. */
 void option_write(struct json_writer *json, const struct option_info *option, const void *options);
 

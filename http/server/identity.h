@@ -57,9 +57,6 @@ bool identity_has_topic(const struct request *request, struct slice topic);
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem);
 
-/* Sets the problem if the caller must not create a publisher of this type. */
-void identity_check_type(const struct request *request, enum publisher_type type,
-                         struct problem *problem);
 /* Sets the problem if the caller must not decide for this publisher of the message that the path
  * names (0: for all of them). */
 void identity_check_delivery(const struct request *request, uint32_t publisher_id,

@@ -1,7 +1,7 @@
 #include "conflicts.h"
 
 #include "base/table.h"
-#include "http/routes/publisher_advice.h"
+#include "http/json/publisher_judge.h"
 
 #include <limits.h>
 #include <stdlib.h>

@@ -98,7 +98,7 @@ static void read_publishers(struct desk *desk, struct slice body, bool change)
     struct backend_publisher_create create;
     struct backend_publisher_change changed;
     if (change) {
-        request_body_publisher_change(body, &desk->arena, &desk->problem, &changed);
+        request_body_publisher_change(body, PUBLISHER_HTTP, &desk->arena, &desk->problem, &changed);
     } else {
         request_body_publisher(body, &desk->arena, &desk->problem, &create);
         if (desk->problem.status == 0)

@@ -1,4 +1,5 @@
-#include "http/routes/publisher_futility.h"
+/* Refuses new values that are valid, but can never work. */
+#include "http/json/publisher_judge.h"
 
 #include "base/authorities.h"
 #include "base/json_template.h"
@@ -98,8 +99,6 @@ void publisher_refuse_futile(const struct publisher_options *options,
                              struct problem *problem)
 {
     static const struct publisher_options none = {0};
-    if (problem->status != 0)
-        return;
     stored = stored != NULL ? stored : &none;
     const struct publisher_options fresh = {
         .target = if_new(options->target, stored->target),
