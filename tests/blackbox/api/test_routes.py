@@ -12,8 +12,6 @@ from steps.api import assert_problem
 OPERATIONS = openapi.load().operations
 PATHS = sorted({each.path for each in OPERATIONS})
 READS = [each for each in OPERATIONS if each.method == "GET" and not each.streams]
-# An extra field must not cost a producer its messages.
-LENIENT = {"publishMessage", "publishBulk", "scheduleMessage"}
 PROBES = ("/livez", "/readyz", "/readyz/write", "/api/health")
 
 
@@ -124,8 +122,7 @@ def test_what_is_not_an_object_is_400(filled, operation, body):
 @named([each for each in OPERATIONS if takes_json(each)])
 def test_unknown_fields(filled, operation):
     problem = assert_problem(ask(filled, operation, body={"no~t/hing": 1}), 400)
-    told = "/no~0t~1hing" in [each["pointer"] for each in problem["errors"]]
-    assert told == (operation.id not in LENIENT)
+    assert "/no~0t~1hing" in [each["pointer"] for each in problem["errors"]]
 
 
 def fields_of(operation):
