@@ -24,8 +24,9 @@ pytestmark = pytest.mark.no_key
 @pytest.mark.libraries
 def test_no_secret_is_in_a_file_a_backup_or_the_output(new_node, receiver, authority, tmp_path):
     key = new_key()
-    node = give_keys(new_node(start=False), tmp_path, key).start()
-    records = Records(receiver, authority).create(node)
+    node = give_keys(new_node(start=False), tmp_path, key)
+    node.cluster_secret = None  # Sessions would take their key from it.
+    records = Records(receiver, authority).create(node.start())
     records.check(node)
     node.kill()
     records.check(node.start())
@@ -247,7 +248,9 @@ def test_a_bad_file_stops_the_start(new_node, tmp_path, text):
 
 def test_a_session_outlives_a_restart_but_not_the_key(new_node, tmp_path):
     """The node first starts without a key, so it has a file that older disk copies have too."""
-    node = new_node()
+    node = new_node(start=False)
+    node.cluster_secret = None  # Sessions would take their key from it.
+    node.start()
     token = node.post("/api/tokens", {"name": "me", "role": "admin"}).json()["data"]["token"]
     statuses = []
     key = new_key()

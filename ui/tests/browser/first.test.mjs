@@ -20,7 +20,7 @@ test('an empty cluster leads to a first publisher, which can start paused and si
 
     // Typing previews only: no request goes to that URL.
     await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/first?token=a`)
-    await page.getByText(/looks like a credential/).waitFor()
+    await page.getByText(/looks like a credential/i).waitFor()
     await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/first`)
 
     await unfold(page, 'Which messages', 'Authentication', 'Retries')
