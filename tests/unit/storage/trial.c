@@ -626,6 +626,20 @@ static void discard_ahead(struct trial *trial, uint32_t publisher_id, uint64_t p
     expect(trial, naive_decision(naive, true, &decision));
 }
 
+/* Likewise, a discard would seldom meet a message that waits in a replay, and was settled well. */
+static void discard_replayed(struct trial *trial, uint32_t publisher_id)
+{
+    const struct naive_publisher *publisher = naive_find(trial->naive, publisher_id);
+    for (uint64_t p = 1; publisher != NULL && p <= trial->naive->sequence; p++) {
+        const struct naive_cell *cell = &publisher->cells[p];
+        if (cell->status == NAIVE_WAITING &&
+            (cell->former.status == NAIVE_DELIVERED || cell->former.status == NAIVE_FILTERED)) {
+            discard_ahead(trial, publisher_id, p);
+            return;
+        }
+    }
+}
+
 static void do_replay_step(struct trial *trial)
 {
     struct naive *naive = trial->naive;
@@ -652,6 +666,8 @@ static void do_replay_step(struct trial *trial)
         discard_ahead(trial, job.publisher_id, positions[0]);
     command_replay_step_encode(&trial->entry, trial->now_ms, &step);
     expect(trial, naive_replay_step(naive, &step));
+    if (naive->has_level_14 && step.count % 2 == 0)
+        discard_replayed(trial, job.publisher_id);
 }
 
 static void do_replay_cancel(struct trial *trial)
