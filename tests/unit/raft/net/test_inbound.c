@@ -244,20 +244,26 @@ static void test_an_address_that_leads_back_is_refused(void **state)
     assert_int_equal(one.connects, 0);
 }
 
-static void test_loopback_goes_without_a_secret(void **state)
+static bool has_refused_one(void *station)
 {
-    (void)state;
+    return figures_of(station).handshakes_refused > 0;
+}
+
+/* The other side claims that it needs none, as a node of an earlier release does on loopback. */
+static void test_loopback_needs_a_secret_too(void **)
+{
     one.options.secret = slice_of(NULL, 0);
-    two.options.secret = slice_of(NULL, 0);
-    two.options.listen = "[::1]:0";
-    if (station_open(&two) != 0)
-        two.options.listen = "127.0.0.1:0"; /* No IPv6 on this machine. */
-    else
-        station_close(&two);
-    two.options.listen = "127.0.0.1:0";
-    meet();
-    send_some(&one, TWO, 10);
-    run_until_all_arrived();
+    one.options.times.handshake_ms = UINT32_MAX; /* A timeout would count as a refusal. */
+    assert_int_equal(station_open(&one), 0);
+    const struct handshake_options options = credentials(HANDSHAKE_DIALER, THREE, CHANNEL_CONTROL);
+    struct handshake dialer;
+    assert_int_equal(handshake_init(&dialer, &options, NULL), 0);
+    struct slice hello = handshake_output(&dialer);
+    int fd = stranger_dial(transport_port(one.transport));
+    stranger_send(fd, hello.data, hello.length);
+    station_run_until(&loop, has_refused_one, &one);
+    assert_int_equal(figures_of(&one).inbounds, 0);
+    close(fd);
 }
 
 static void test_other_addresses_need_a_secret(void **state)
@@ -304,7 +310,7 @@ int main(void)
         ON_LOOP(test_a_wrong_secret_keeps_out),
         ON_LOOP(test_another_cluster_keeps_out),
         ON_LOOP(test_an_address_that_leads_back_is_refused),
-        ON_LOOP(test_loopback_goes_without_a_secret),
+        ON_LOOP(test_loopback_needs_a_secret_too),
         ON_LOOP(test_other_addresses_need_a_secret),
         ON_LOOP(test_an_address_in_use_is_said),
     };
