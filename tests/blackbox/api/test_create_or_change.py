@@ -80,7 +80,9 @@ def plain(node, base):
 @pytest.mark.parametrize("kind", BASES)
 def test_creating_and_changing_agree(node, seed, kind):
     base = {"topic": "orders", "active": False, **BASES[kind]}
-    accepted = 0
+    path = plain(node, base)
+    accepted, defaults = 0, options_of(node.get(path))
+    node.delete(path)
     for options in SINGLES + seed.sample(PAIRS, 60):
         previews = [node.post("/api/publishers/preview", {**base, **options})]
         created = node.post("/api/publishers", {**base, **options})
@@ -94,6 +96,8 @@ def test_creating_and_changing_agree(node, seed, kind):
         for other in (changed, *previews):
             assert verdict(other) == verdict(created), options
         assert options_of(changed) == options_of(created), options
+        if not any(options.values()):
+            assert options_of(created) == defaults, options
     assert 20 < accepted < len(SINGLES) + 40
 
 
