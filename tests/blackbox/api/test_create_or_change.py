@@ -1,5 +1,5 @@
-"""Creating a publisher with some options, and changing a plain one to them, agree. So do the previews
-and a definitions file."""
+"""Creating a publisher with some options, and changing a plain one to them, agree. So do the
+previews and a definitions file."""
 
 import itertools
 

@@ -23,7 +23,8 @@ def publish(node, seed, topic):
     if seed.random() < 0.2:  # It joins the topic behind messages that arrive after it.
         soon = datetime.now(timezone.utc) + timedelta(milliseconds=seed.randrange(5, 300))
         head["schedule_at"] = soon.isoformat(timespec="milliseconds")
-    answer = node.post("/api/messages", (json.dumps(head)[:-1] + ',"payload":%s}' % payload).encode())
+    body = json.dumps(head)[:-1] + ',"payload":%s}' % payload
+    answer = node.post("/api/messages", body.encode())
     assert answer.status == 201, answer
 
 
