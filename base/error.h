@@ -27,7 +27,8 @@
     X(ERR_END, -16, "the end")                                                                     \
     X(ERR_CANCELLED, -17, "cancelled")                                                             \
     X(ERR_CONFLICT, -18, "in conflict with what exists")                                           \
-    X(ERR_FORBIDDEN, -19, "not allowed")
+    X(ERR_FORBIDDEN, -19, "not allowed")                                                           \
+    X(ERR_OUTDATED, -20, "could overwrite a later message")
 
 enum {
 #define ERROR_ENUM(name, number, text) name = (number),

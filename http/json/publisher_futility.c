@@ -93,6 +93,23 @@ static struct slice if_new(struct slice given, struct slice stored)
     return slice_equal(given, stored) ? slice_of(NULL, 0) : given;
 }
 
+/* A retried update would bring the deleted document back. */
+static void refuse_unordered_deletions(const struct publisher_options *options,
+                                       const struct publisher_options *stored,
+                                       struct problem *problem)
+{
+    if (options->delete_when.length == 0 || options->ordering != ORDERING_NONE)
+        return;
+    if (!slice_equal(options->delete_when, stored->delete_when))
+        problem_field(problem, "delete_when",
+                      "needs the ordering key or strict, or an update could arrive after its "
+                      "deletion");
+    else if (stored->ordering != ORDERING_NONE)
+        problem_field(problem, "ordering",
+                      "must be key or strict while there is delete_when, or an update could arrive "
+                      "after its deletion");
+}
+
 void publisher_refuse_futile(const struct publisher_options *options,
                              const struct publisher_options *stored,
                              const struct topic_options *topic, uint64_t now_ms,
@@ -112,6 +129,7 @@ void publisher_refuse_futile(const struct publisher_options *options,
         .ca_certificate = if_new(options->ca_certificate, stored->ca_certificate),
         .ordering = options->ordering != stored->ordering ? options->ordering : ORDERING_NONE};
     refuse_for_any(&fresh, now_ms, problem);
+    refuse_unordered_deletions(options, stored, problem);
     if (topic->inbox.kind != INBOX_NONE)
         refuse_for_inbox(&fresh, topic, problem);
 }

@@ -13,6 +13,12 @@ new_seeds_of_the_law_of_replays() {
             build-release/tests/delivery_test_replay_law
 }
 
+new_seeds_of_the_law_of_mirrors() {
+    build release delivery_test_latest_law &&
+        POSTOFFICE_SEED=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
+            build-release/tests/delivery_test_latest_law
+}
+
 fixed_seeds_of_the_laws() {
     build release delivery_test_laws &&
         POSTOFFICE_SEED=1-200 build-release/tests/delivery_test_laws
@@ -32,6 +38,7 @@ suite_simulation() {
     done
     step "new seeds of the law of pull" new_seeds_of_the_law_of_pull
     step "new seeds of the law of replays" new_seeds_of_the_law_of_replays
+    step "new seeds of the law of mirrors" new_seeds_of_the_law_of_mirrors
 }
 
 suite_blackbox() {

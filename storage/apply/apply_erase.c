@@ -55,7 +55,12 @@ static int remove_message(struct store *store, struct topic_state *topic, uint64
     rc = discard_everywhere(store, topic, &message, error);
     if (rc == 0)
         rc = topic_remember_erased(store, topic, &message, error);
-    return rc == 0 ? topic_remove(store, topic, &message, 1, false, result, error) : rc;
+    uint64_t expired_upto = topic->row.gone_upto - topic->row.erased_ahead;
+    if (rc == 0)
+        rc = topic_remove(store, topic, &message, 1, false, result, error);
+    if (store->level >= FEATURE_LEVEL_LATEST)
+        topic->row.erased_ahead = topic->row.gone_upto - expired_upto;
+    return rc;
 }
 
 /* Removes the targets' responses from the publishers' last errors, circuits and failure counts. It

@@ -44,8 +44,9 @@ int turn_take(struct store *store, struct publisher_state *publisher, uint64_t p
     rc = delivery_row_get(&store->transaction, publisher->id, first, &other, error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
-    /* Without a replay, only the few that were sent together wait, and each keeps its time. */
-    if (behind == 0 && row->replay_id == 0 && other.replay_id == 0)
+    /* Without a replay or a new order, only the few that were sent together wait, and each keeps its time. */
+    if (behind == 0 && row->replay_id == 0 && other.replay_id == 0 &&
+        publisher->progress.reorder_from == 0)
         return 0;
     return put_behind(store, publisher, MAX(position, first), error);
 }

@@ -62,6 +62,7 @@ struct link_line {
     /* The message says that it has left the centre's topic, but that topic does not know it. So it
      * may come from a copy of the centre (storage/query/link_echo.h). */
     bool is_foreign;
+    bool is_erased; /* The centre's topic has had the message, and has a tombstone of it. */
 };
 
 void link_head_encode(struct encoder *out, const struct link_head *head);

@@ -9,7 +9,8 @@
  *
  * The *cause* says whether the message was erased or removed in the ordinary way. The
  * BOUND_TOMBSTONES highest ids are kept for each cause separately, so that a busy topic does not
- * forget what was erased.
+ * forget what was erased. An erased message that came over a link has a second tombstone, under the
+ * id from its origin (FEATURE_LEVEL_ERASED_ORIGIN).
  *
  * If a row is lost to damage, the only harm is that its messages can come back.
  * Errors: ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. Thread: the transaction's. */

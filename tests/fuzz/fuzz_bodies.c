@@ -131,7 +131,7 @@ static void read_others(struct desk *desk, struct slice body, unsigned which)
         request_body_pause(body, &desk->arena, &desk->problem, &reason);
         break;
     case 1:
-        request_body_decision(body, &desk->arena, &desk->problem, &number);
+        request_body_decision(body, &desk->arena, &desk->problem, &number, &(bool){false});
         break;
     case 2:
         request_body_replay(body, &desk->arena, &desk->problem, &replay);

@@ -47,6 +47,7 @@ VALUES = {
 }
 SINGLES = [{name: value} for name, values in VALUES.items() for value in values]
 SINGLES.append({"delete_when": {"payload": {"/op": "d"}}, "delete_path": "/{{/payload/id}}"})
+SINGLES.append({**SINGLES[-1], "ordering": "key"})
 PAIRS = [{**a, **b} for a, b in itertools.combinations(SINGLES, 2) if not a.keys() & b.keys()]
 OWN = {"id", "created_at", "updated_at", "paused_at", "diagnosis", "now", "state_since"}
 

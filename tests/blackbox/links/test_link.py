@@ -338,6 +338,46 @@ def test_a_restored_centre_gets_again_what_it_has_lost(new_node, site, line, top
     assert site.delete(f"/api/publishers/{publisher}").status == 204
 
 
+@pytest.mark.parametrize("later", [[], ["later"]])
+def test_a_restored_centre_gets_what_was_retried_since_its_backup(
+    new_node, site, line, topic, tmp_path, later
+):
+    line.centre = first = new_node()
+    wait_level(first)
+    first.topic(topic)
+    publisher = link(site, line.base, topic, retry_max_seconds=1, active=False)
+    late, _ = (site.publish(each, topic)["id"] for each in ("late", "kept"))
+    assert site.post(f"/api/messages/{late}/discard").status == 200
+    site.post(f"/api/publishers/{publisher}/resume")
+    site.wait_backlog(publisher)
+    backup(first, tmp_path / "centre.backup")
+    assert site.post(f"/api/messages/{late}/retry").status == 200
+    for each in later:
+        site.publish(each, topic)
+    site.wait_backlog(publisher)
+    second = new_node(start=False)
+    restore(tmp_path / "centre.backup", second)
+    line.centre = second.start()
+    wanted = ["kept", ["late"], *([each] for each in later)]
+    wait_until(lambda: stored(second, topic) == wanted, "the site has replayed them")
+    assert site.delete(f"/api/publishers/{publisher}").status == 204
+
+
+def test_a_replay_does_not_bring_back_what_the_centre_has_erased(new_node, site, line, topic):
+    line.centre = centre = new_node()
+    wait_level(centre)
+    centre.topic(topic)
+    centre.publish("own", topic)  # The ids of site and centre differ.
+    publisher = link(site, line.base, topic)
+    site.publish_many(["personal", "other"], topic)
+    site.wait_backlog(publisher)
+    assert centre.delete(f"/api/messages/{listed(centre, topic)[1]['id']}").status == 200
+    assert site.post(f"/api/publishers/{publisher}/replay", {}).status == 202
+    wait_until(lambda: ["other"] in stored(centre, topic), "the replay has arrived")
+    assert stored(centre, topic) == ["own", "other", ["other"]]
+    assert site.delete(f"/api/publishers/{publisher}").status == 204
+
+
 def test_a_cancelled_replay_leaves_no_gap_at_a_restored_centre(
     new_node, site, line, topic, tmp_path
 ):

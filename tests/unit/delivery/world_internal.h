@@ -16,9 +16,6 @@ struct call {
     struct timed_answer timed; /* Of a timed receiver. */
 };
 
-/* Commits the store, and begins a view of it. */
-struct view *world_view(struct world *world);
-
 /* ---- world_log.c ---- */
 
 void world_connect_log(struct delivery_port *port);
@@ -26,8 +23,6 @@ void world_connect_log(struct delivery_port *port);
 void world_append(struct world *world, struct slice command, uint64_t token);
 /* Applies all proposals as one entry, and returns the result of the test's command. */
 struct command_result world_apply_all(struct world *world, bool tell);
-/* Proposes the command, closes its encoder, and applies all proposals. */
-struct command_result world_command_now(struct world *world, struct encoder *command);
 void world_drop_proposals(struct world *world);
 
 /* ---- world_calls.c ---- */

@@ -130,6 +130,10 @@ static void tell_scheduler(struct world *world, const struct command *command,
     uint32_t id;
     if (result->reordered_id != 0)
         scheduler_decided(world->scheduler, result->reordered_id, world->now_ms);
+    if (result->dropped > 0 || result->unparked)
+        scheduler_decided_topic(world->scheduler, result->topic_id, world->now_ms);
+    if (command->type == COMMAND_GRANT && result->code != 0 && result->position != 0)
+        scheduler_passed(world->scheduler, (uint32_t)result->id, result->position);
     if (result->code != 0)
         return;
     if (command->type == COMMAND_MESSAGES) {

@@ -23,15 +23,22 @@ void naive_choose_key_index(struct naive *naive, uint32_t topic_id)
 bool naive_indexes_at_once(const struct naive *naive, uint32_t id)
 {
     const struct naive_publisher *publisher = &naive->publishers[id];
-    return naive->topics[publisher->topic_id].keys_from < publisher->next + INDEXED_AT_ONCE;
+    return publisher->reorder_from != 0 ||
+           naive->topics[publisher->topic_id].keys_from < publisher->next + INDEXED_AT_ONCE;
 }
 
 struct command_result naive_index_keys(struct naive *naive, uint32_t id)
 {
     const struct naive_publisher *publisher = naive_find(naive, id);
-    if (publisher == NULL || !publisher->collapses)
+    if (publisher == NULL || (!publisher->collapses && publisher->reorder_from == 0))
         return naive_answer(naive, ERR_STALE);
     struct naive_topic *topic = &naive->topics[publisher->topic_id];
+    if (publisher->reorder_from != 0) {
+        struct command_result result = naive_answer(naive, 0);
+        result.count = publisher->collapses && topic->keys_from > publisher->next;
+        naive_reorder_step(naive, id);
+        return result;
+    }
     if (naive_indexes_at_once(naive, id) && topic->keys_from > publisher->next)
         topic->keys_from = publisher->next;
     return naive_answer(naive, 0);

@@ -94,6 +94,8 @@ static void random_options(struct trial *trial, struct publisher_options *option
     options->guarantee = below(trial, 3) == 0 ? AT_MOST_ONCE : AT_LEAST_ONCE;
     options->ordering = (enum ordering)below(trial, 3);
     options->on_poison = (enum poison)below(trial, 2);
+    if (trial->naive->has_level_14 && below(trial, 3) == 0)
+        options->method = HTTP_PUT;
     if (trial->collapses && trial->naive->has_level_10 && options->ordering != ORDERING_NONE)
         options->collapse_seconds = below(trial, 2);
     if (trial->naive->has_level_5 && below(trial, 4) != 0)

@@ -1,5 +1,6 @@
 /* Pauses, resumes or replays all publishers of a host. It lists them first, and acts on those alone. */
 import { useEffect, useState } from 'preact/hooks'
+import { asProblem } from '../api/problem.ts'
 import { ask, askList, newKey } from '../api/request.ts'
 import type { Publisher, PublisherPage } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
@@ -20,6 +21,8 @@ interface Step {
     matched: number
     complete: boolean
     order?: ReplayOrder | undefined
+    /** Its dead letters could overwrite later messages, so it is left out. */
+    isRefused?: boolean
     body: Record<string, unknown>
 }
 
@@ -46,6 +49,28 @@ async function countDead(publisher: Publisher): Promise<Step> {
     return { publisher, remark: count(matched), matched, complete, order, body: { state: 'dead', to } }
 }
 
+/** One publisher's refusal must not hold up the others. */
+function refusal(publisher: Publisher, thrown: unknown): Step {
+    if (asProblem(thrown).code !== 'outdated') throw thrown
+    return { publisher, remark: '', matched: 0, complete: false, isRefused: true, body: {} }
+}
+
+function Refused({ of: steps }: { of: Step[] }) {
+    if (steps.length === 0) return null
+    return (
+        <div class="notice">
+            <p>These publishers are left out, because their dead letters could overwrite newer data. Send those again from each one’s page, with the later messages.</p>
+            <ul class="small">
+                {steps.map(({ publisher }) => (
+                    <li key={publisher.id}>
+                        <Name publisher={publisher} />
+                    </li>
+                ))}
+            </ul>
+        </div>
+    )
+}
+
 async function plan(host: string, action: HostAction): Promise<Step[]> {
     const all = (await askList<PublisherPage>('api/publishers', { host }, Infinity)).value.data
     if (action !== 'replay') {
@@ -57,7 +82,7 @@ async function plan(host: string, action: HostAction): Promise<Step[]> {
             })
     }
     const steps: Step[] = []
-    for (const publisher of all) if (publisher.dead > 0) steps.push(await countDead(publisher))
+    for (const publisher of all) if (publisher.dead > 0) steps.push(await countDead(publisher).catch((thrown: unknown) => refusal(publisher, thrown)))
     return steps.filter((step) => step.matched > 0 || !step.complete)
 }
 
@@ -107,16 +132,20 @@ export function HostDialog(props: { host: string; action: HostAction; pausedLike
     }, [])
     const [ticked, setTicked] = useState<string[] | undefined>()
     const chosen = ticked ?? proposedReasons(steps ?? [], props.pausedLike)
-    const all = (steps ?? []).filter((step) => action !== 'resume' || chosen.includes(step.remark))
+    const all = (steps ?? []).filter((step) => step.isRefused !== true && (action !== 'resume' || chosen.includes(step.remark)))
     const carryOut = async (): Promise<void> => {
+        const refused: Step[] = []
         for (const { publisher, body } of all) {
             await ask(`api/publishers/${publisher.id}/${action}`, {
                 method: 'POST',
                 body: reason === '' ? body : { reason },
                 headers: action === 'replay' ? { 'idempotency-key': `${key}-${publisher.id}` } : {},
-            })
+            }).catch((thrown: unknown) => refused.push(refusal(publisher, thrown)))
         }
         refreshAll()
+        if (refused.length > 0) {
+            throw new Error(`The dead letters of ${counted(refused.length, 'publisher')} were left out, because later messages have just been sent. The other replays have started.`)
+        }
         props.onClose()
         if (action === 'replay') go('replays')
     }
@@ -131,6 +160,7 @@ export function HostDialog(props: { host: string; action: HostAction; pausedLike
             {action === 'resume' ? <Reasons of={steps ?? []} chosen={chosen} onChange={setTicked} /> : null}
             {action === 'replay' ? <ReplayOrderNotes of={all} /> : null}
             <p>{planning.busy ? 'Counting…' : steps === undefined ? '' : steps.length === 0 ? nothing[action] : explanations[action]}</p>
+            <Refused of={(steps ?? []).filter((step) => step.isRefused === true)} />
             <Trouble problem={planning.problem} />
             <ul class="small">
                 {all.slice(0, shown).map(({ publisher, remark }) => (

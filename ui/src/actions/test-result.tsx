@@ -9,6 +9,9 @@ import { term } from '../words/portal.ts'
 function meaning(tested: Publisher, attempt: Attempt, isRepair: boolean): string {
     if (attempt.class !== null) {
         if (attempt.status === null) return term('Messages would fail in the same way now.')
+        if (tested.test_method === 'DELETE' && attempt.status === 404) {
+            return 'If the document exists, check the delete path. If this API’s 404 always means that a document is gone, add 404 to the statuses that mean delivered (success_statuses).'
+        }
         return tested.body_format === 'original' ? 'A test lacks the sender’s headers and signature, so webhooks may get a different response.' : ''
     }
     if (tested.test_method === 'DELETE' && (attempt.status === 404 || attempt.status === 410)) {

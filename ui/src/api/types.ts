@@ -178,7 +178,7 @@ export interface paths {
         put?: never;
         /**
          * Retry a message
-         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay. A message that still waits for its first attempt is refused. While the publisher is paused, a retried message waits like any other. While its circuit breaker is open, the message counts as untried, and is one of the next probes. A retried message ignores ordering and `expire_after_seconds`, unless it still blocks an order. It then keeps both its place and its time limit. If that limit has passed, for example during a pause, the message becomes a dead letter, and a second retry sends it.
+         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay. A message that still waits for its first attempt is refused. While the publisher is paused, a retried message waits like any other. While its circuit breaker is open, the message counts as untried, and is one of the next probes. A publisher with an order and `PUT`, `PATCH` or `delete_when` refuses a message that could overwrite a later one, and otherwise puts it back into its place. Elsewhere, a retried message ignores ordering and `expire_after_seconds`, unless it still blocks an order. It then keeps both its place and its time limit. If that limit has passed, for example during a pause, the message becomes a dead letter, and a second retry sends it.
          */
         post: operations["retryMessage"];
         delete?: never;
@@ -1765,7 +1765,7 @@ export interface components {
             rate_limit_per_second?: number | null;
             /** @description Maximum number of requests per minute, evenly spread. If both rate limits are set, the lower one applies. Default: none. */
             rate_limit_per_minute?: number | null;
-            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. Default: none. */
+            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. With `delete_when`, a 404 in the list applies only to deletions. Default: none. */
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
@@ -1814,7 +1814,7 @@ export interface components {
             client_key?: string | null;
             /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
             path_template?: string | null;
-            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`. */
+            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`, and needs an `ordering`. */
             delete_when?: components["schemas"]["Filter"] | null;
             /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
             delete_path?: string | null;
@@ -1888,7 +1888,7 @@ export interface components {
             rate_limit_per_second?: number | null;
             /** @description Maximum number of requests per minute, evenly spread. If both rate limits are set, the lower one applies. Default: none. */
             rate_limit_per_minute?: number | null;
-            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. Default: none. */
+            /** @description Statuses that mean delivered, besides 2xx: for example `[302]` for Google Apps Script. With `delete_when`, a 404 in the list applies only to deletions. Default: none. */
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter without retries, for example `[400, 422]`. Default: none. */
             dead_statuses?: number[] | null;
@@ -1937,7 +1937,7 @@ export interface components {
             client_key?: string | null;
             /** @description A path and query that are added to the target, such as `/_doc/{{/payload/id}}`. It begins with `/` or `?`, and is percent-encoded outside its placeholders. It cannot have `#`, a segment `..`, or a placeholder in the name of a parameter. */
             path_template?: string | null;
-            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`. */
+            /** @description Messages that match this filter are sent as DELETE, without a body. It needs a clause, and cannot have `not`, `exists`, `any` or `contains`. It must be given with `delete_path`, and needs an `ordering`. */
             delete_when?: components["schemas"]["Filter"] | null;
             /** @description The path and query that are added to the target for the messages that match `delete_when`. It follows the rules of `path_template`, needs a placeholder, and cannot pass on a sender's query. */
             delete_path?: string | null;
@@ -2457,6 +2457,11 @@ export interface components {
              * @description The last position to replay.
              */
             lost_upto?: number;
+            /**
+             * Format: int64
+             * @description For how many milliseconds before this request the centre may have lost messages that were retried or replayed.
+             */
+            lost_ms?: number;
             /** @description The messages that were not accepted. */
             refused: {
                 /**
@@ -2925,6 +2930,15 @@ export interface components {
              */
             publisher?: number | null;
         };
+        Retry: {
+            /**
+             * Format: int64
+             * @description Only the delivery of this publisher. Default: all publishers of the message.
+             */
+            publisher?: number | null;
+            /** @description true: send the message even if it could overwrite a later one. */
+            force?: boolean | null;
+        };
         Poll: {
             /** @description The most requests to return; 0 only reports results. Default: 10. */
             max?: number | null;
@@ -3031,6 +3045,8 @@ export interface components {
             filter?: components["schemas"]["Filter"] | null;
             /** @description A replay whose `state` names `filtered` normally bypasses the publisher's filter. true applies the current filter anyway, which is what you want after widening it. */
             apply_filter?: boolean | null;
+            /** @description true: send messages even if they could overwrite later ones. A publisher with an order and `PUT`, `PATCH` or `delete_when` otherwise refuses such a replay with the code `outdated`, also in a dry run. */
+            force?: boolean | null;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
         };
@@ -3420,7 +3436,7 @@ export interface components {
              */
             removed_before?: string | null;
             /**
-             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but the selectors can leave out later messages of a key, so old data can overwrite newer data. `ignored`: the publisher is a link, so that can happen too.
+             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but later messages of a key can be left out by the selectors, or have been removed, so old data can overwrite newer data. `ignored`: the publisher is a link, so that can happen too.
              * @enum {string}
              */
             order?: "none" | "kept" | "partial" | "ignored";
@@ -4501,7 +4517,7 @@ export interface operations {
                  *       "publisher": 1
                  *     }
                  */
-                "application/json": components["schemas"]["Decision"];
+                "application/json": components["schemas"]["Retry"];
             };
         };
         responses: {
@@ -4520,7 +4536,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The message has no delivery to retry, or is being sent. */
+            /** @description The message has no delivery to retry, is being sent, or is outdated. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];

@@ -127,7 +127,7 @@ test('a dead letter is edited, tested and discarded', async (t) => {
 })
 
 test('the form previews deletions, and a test warns that it really deletes', async (t) => {
-    const { id, visit, got, receiver, stored } = await prepare('docs', ['"payload":{"id":1}', '"payload":{"id":1,"op":"d"}'], { from_now: true })
+    const { id, visit, got, receiver, stored } = await prepare('docs', ['"payload":{"id":1}', '"payload":{"id":1,"op":"d"}'], { from_now: true, ordering: 'key' })
     const page = await visit(t, `publishers/${id}/edit`)
     await unfold(page, 'Deletions')
     await page.getByLabel('Delete when').fill(JSON.stringify(deletes.delete_when))
@@ -144,22 +144,22 @@ test('the form previews deletions, and a test warns that it really deletes', asy
     assert.deepEqual(got(), [])
     receiver.answer('/docs/1', 404)
     await press(page, 'Send test')
-    await says(page, /The test was a DELETE request.*404.*counts as delivered/)
+    await says(page, /The test was a DELETE request.*404.*success_statuses/)
 })
 
 test('each way to send again says first what it does to an order', async (t) => {
     const { receiver } = await node()
     receiver.answer('/ordered', 422)
-    const { id, ids, cluster, visit, got, stored } = await prepare('ordered', ['"payload":1'], { ordering: 'key', max_attempts: 1, ...deletes })
+    const { id, ids, cluster, visit, got, stored } = await prepare('ordered', ['"payload":1'], { ordering: 'key', max_attempts: 1 })
     await until('it is dead', async () => (await stored()).dead === 1)
     const waits = 'new messages wait behind it'
-    const partial = `not selected are not sent again.* An old deletion.*${waits}`
+    const partial = `not selected are not sent again.*${waits}`
     const ways = [
         [`publishers/${id}`, 'Send 1 dead letter again…', partial],
         [`publishers/${id}/replay`, 'Count messages…', waits],
         [`publishers?host=${new URL(receiver.url).host}`, 'Send dead letters again…', partial],
-        [`messages?publisher=${id}`, 'Send 1 again…', `${warning}.* An old deletion`],
-        [`messages/${ids[0]}`, 'Send again', `${warning}.* An old deletion`],
+        [`messages?publisher=${id}`, 'Send 1 again…', warning],
+        [`messages/${ids[0]}`, 'Send again', warning],
     ]
     const page = await visit(t, 'topics')
     for (const [address, button, said] of ways) {
@@ -177,6 +177,29 @@ test('each way to send again says first what it does to an order', async (t) => 
     await press(page, 'Send 1 dead letter again…')
     await page.getByRole('button', { name: 'Send 1 again' }).waitFor()
     assert.equal(await page.getByText(/overwrite its data|wait behind it/).count(), 0)
+})
+
+test('a dead letter that would overwrite newer data is offered the replay that keeps the order', async (t) => {
+    const { receiver } = await node()
+    receiver.answers.set('/mirror', (body) => ({ status: body === '1' ? 422 : 200 }))
+    const messages = ['"key":"a","payload":1', '"key":"a","payload":2', '"key":"b","payload":3']
+    const { id, ids, visit, got, stored } = await prepare('mirror', messages, { ordering: 'key', max_attempts: 1, method: 'PUT', ...deletes })
+    await until('it is overtaken', async () => (await stored()).delivered === 2)
+    receiver.answer('/mirror', 200)
+    const page = await visit(t, `publishers?host=${new URL(receiver.url).host}`)
+    await press(page, 'Send dead letters again…')
+    await says(page.getByRole('dialog'), 'are left out, because their dead letters could overwrite newer data')
+    await page.goto(`publishers/${id}`)
+    await press(page, 'Send 1 dead letter again…')
+    await press(page, 'Overwrite anyway…')
+    await says(page.getByRole('dialog'), /not selected are not sent again.* An old deletion/s)
+    await page.goto(`messages/${ids[0]}`)
+    await press(page, 'Send again')
+    await says(page.getByRole('dialog'), 'could overwrite newer data')
+    await press(page, 'Include the later ones…')
+    await press(page, 'Send 2 again')
+    await until('both arrive', () => got().length === 5)
+    assert.deepEqual(got().slice(3).map(({ body }) => body), ['1', '2'])
 })
 
 test('a preview without a match says why, and a corrected filter is offered its replay', async (t) => {

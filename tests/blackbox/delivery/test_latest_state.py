@@ -1,0 +1,173 @@
+"""A receiver that mirrors a topic ends with its latest state. The law is in
+tests/unit/delivery/scheduler/test_latest_law.c."""
+
+import json
+from datetime import datetime, timedelta, timezone
+
+import pytest
+
+from node import wait_until
+from receiver import Reply
+from steps.cli import good, run_at
+from steps.upgrade import wait_level
+
+pytestmark = pytest.mark.sanitize
+
+MIRRORS = {"ordering": "key", "method": "PUT", "path_template": "/{{/key}}", "dead_statuses": [422]}
+
+
+class Documents:
+    """A receiver's behaviour: it keeps the last version of each URL, unless that is to fail."""
+
+    def __init__(self):
+        self.versions, self.failing = {}, {}
+
+    def __call__(self, request):
+        version = json.loads(request.body)
+        if version in self.failing:
+            return Reply(self.failing[version])
+        self.versions[request.path.rsplit("/", 1)[1]] = version
+        return Reply()
+
+
+@pytest.fixture
+def documents(node, receiver):
+    wait_level(node)
+    node.topic()
+    receiver.behaviour = Documents()
+    return receiver.behaviour
+
+
+def retry(node, message, **body):
+    return node.post(f"/api/messages/{message}/retry", body)
+
+
+def replay(node, **body):
+    return node.post("/api/publishers/1/replay", body)
+
+
+def is_outdated(answer):
+    return answer.status == 409 and answer.json()["code"] == "outdated"
+
+
+def finish(node, started):
+    assert started.status == 202, started
+    path = f"/api/replays/{started.json()['data']['id']}"
+    wait_until(lambda: node.get(path).json()["data"]["state"] == "done", "the replay ends")
+    return started.json()["data"]
+
+
+def overtaken(node, receiver, documents):
+    """Returns a dead letter of the key a whose next version has arrived."""
+    documents.failing = {1: 422}
+    node.publisher(receiver.url, **MIRRORS)
+    old = node.publish_keyed(1, "a")
+    node.wait_state(node.publish_keyed(2, "a"), "delivered")
+    documents.failing = {}
+    return old
+
+
+def test_dead_letters_that_nothing_has_overtaken_are_sent_again(node, receiver, documents):
+    documents.failing = {1: 422, 2: 422, 3: 422}
+    node.publisher(receiver.url, **MIRRORS)
+    *_, last, _ = (node.publish_keyed(version, key) for version, key in enumerate("aabc", 1))
+    node.wait_backlog(1)
+    documents.failing = {}
+    assert retry(node, last).status == 200
+    finish(node, replay(node, state="dead"))
+    node.wait_backlog(1)
+    assert documents.versions == {"a": 2, "b": 3, "c": 4}
+
+
+def test_an_overtaken_dead_letter_is_sent_only_with_the_later_ones(node, receiver, documents):
+    old = overtaken(node, receiver, documents)
+    refusals = [
+        retry(node, old), retry(node, old, publisher=1), replay(node, state="dead"),
+        replay(node, state="dead", dry_run=True), replay(node, to=old), replay(node, q="1"),
+    ]
+    assert all(map(is_outdated, refusals))
+    assert f"replay start 1 --from {old}" in refusals[0].json()["detail"]
+    assert finish(node, replay(node, **{"from": old, "key": "a"}))["order"] == "kept"
+    assert [json.loads(each.body) for each in receiver.arrived()] == [1, 2, 1, 2]
+
+
+@pytest.mark.parametrize("words", [("message", "retry", "1"), ("replay", "start", "1", "--to=1")])
+def test_only_the_flag_overwrite_forces_it(node, receiver, documents, words):
+    overtaken(node, receiver, documents)
+    unasked = ["--force"] * (words[0] == "replay")
+    assert "--overwrite" in run_at(node, *words, *unasked).stderr
+    good(run_at(node, *words, "--overwrite"))
+    wait_until(lambda: documents.versions == {"a": 1}, "the old version arrives")
+
+
+def test_one_refusal_holds_up_no_other_publisher_of_the_host(node, receiver, documents):
+    documents.failing = {1: 422}
+    node.publisher(f"{receiver.url}/mirror", **MIRRORS)
+    node.publisher(f"{receiver.url}/log", dead_statuses=[422])
+    node.publish_keyed(1, "a"), node.publish_keyed(2, "a")
+    node.wait_backlog(1), node.wait_backlog(2)
+    documents.failing = {}
+    told = run_at(node, "replay", "start", "--host", receiver.url.split("/")[2], "--state=dead")
+    assert told.returncode == 1 and "would overwrite" in told.stderr
+    wait_until(lambda: documents.versions == {"a": 2, "log": 1}, "the other one is replayed")
+
+
+def test_a_scheduled_message_counts_from_its_release(node, receiver, documents):
+    """It has a lower id than the dead letter, and a later place."""
+    documents.failing = {1: 422}
+    node.publisher(receiver.url, **MIRRORS)
+    due = datetime.now(timezone.utc) + timedelta(seconds=2)
+    lines = [{"payload": 2, "schedule_at": due.isoformat()}, {"payload": 1}]
+    batch = "".join(json.dumps({"topic": "orders", "key": "a", **each}) + "\n" for each in lines)
+    ndjson = {"content-type": "application/x-ndjson"}
+    assert node.post("/api/messages/batch", batch.encode(), headers=ndjson).status == 200
+    node.wait_state(1, "delivered")
+    assert is_outdated(retry(node, 2)) and is_outdated(replay(node, state="dead"))
+
+
+def test_removed_messages_leave_a_doubt(node, receiver, documents):
+    """The dead letter outlasts the next version of its key."""
+    old = overtaken(node, receiver, documents)
+    assert node.request("PATCH", "/api/topics/orders", {"retention_seconds": 1}).status == 200
+    wait_until(lambda: node.get(f"/api/messages/{old + 1}").status == 404, "it is removed")
+    for answer in (retry(node, old), replay(node, state="dead"), replay(node, **{"from": old})):
+        assert is_outdated(answer) and "removed" in answer.json()["detail"]
+    assert finish(node, replay(node))["order"] == "kept"
+    assert documents.versions == {"a": 2}
+    assert finish(node, replay(node, force=True))["order"] == "partial"
+    assert documents.versions == {"a": 1}
+
+
+def test_an_erasure_does_not_shorten_a_replay(node, receiver, documents):
+    node.publisher(receiver.url, **MIRRORS)
+    _, erased, _ = (node.publish_keyed(version, key) for version, key in enumerate("abc", 1))
+    node.wait_backlog(1)
+    assert node.request("DELETE", f"/api/messages/{erased}").status == 200
+    documents.versions = {}
+    assert finish(node, replay(node))["order"] == "kept"
+    assert documents.versions == {"a": 1, "c": 3}
+
+
+def test_a_new_order_holds_for_a_waiting_retry(node, receiver, documents):
+    documents.failing = {1: 500}
+    node.publisher(receiver.url, **{**MIRRORS, "ordering": "none"})
+    node.wait_state(node.publish_keyed(1, "a"), "retrying")
+    assert node.request("PATCH", "/api/publishers/1", {"ordering": "key"}).status == 200
+    node.publish_keyed(2, "a")
+    node.wait_state(node.publish_keyed(3, "b"), "delivered")
+    assert documents.versions == {"b": 3}
+    documents.failing = {}
+    node.wait_backlog(1)
+    assert documents.versions == {"a": 2, "b": 3}
+
+
+def test_a_narrowed_filter_sends_the_latest_wanted_message(node, receiver, documents):
+    documents.failing = {3: 500}
+    node.publisher(receiver.url, active=False, collapse_seconds=1, **MIRRORS)
+    *_, last = (node.publish_keyed(version, "a") for version in (1, 2, 3))
+    assert node.post("/api/publishers/1/resume").status == 200
+    node.wait_state(last, "retrying")
+    narrowed = {"filter": {"payload": {"": [1, 2]}}}
+    assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
+    node.wait_backlog(1)
+    assert documents.versions == {"a": 2}
