@@ -1141,7 +1141,7 @@ export interface paths {
         put?: never;
         /**
          * Rotate a token
-         * @description Gives the token a new secret. Its name, role, topics and expiry stay the same.
+         * @description Gives the token a new secret. Its name, role and topics stay the same, and so does its expiry without `expires_at`.
          */
         post: operations["rotateToken"];
         delete?: never;
@@ -2663,7 +2663,7 @@ export interface components {
          * @description The kind of problem.
          * @enum {string}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "token_expired" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "token_expiring" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {string}
@@ -3120,6 +3120,11 @@ export interface components {
         TokenRotation: {
             /** @description How long the old secrets keep working at most; 0 ends them at once. Default: 86400. */
             overlap_seconds?: number | null;
+            /**
+             * Format: date-time
+             * @description The new expiry of a token that has one. The old secrets still end by the old expiry.
+             */
+            expires_at?: string | null;
         };
         Token: {
             /** @description The token's unique name. */
@@ -6781,7 +6786,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The token is defined in a node's tokens file, or no token of role admin without an expiry would be left. */
+            /** @description The token is defined in a node's tokens file, or has expired and lacks `expires_at`. Or `expires_at` is given for a token that never expires. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];

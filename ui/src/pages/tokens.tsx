@@ -29,8 +29,17 @@ const lives: [number, string][] = [
     [1, 'in an hour'],
     [24, 'in a day'],
     [30 * 24, 'in 30 days'],
+    [90 * 24, 'in 90 days'],
     [365 * 24, 'in a year'],
 ]
+
+function expiryIn(hours: number): { expires_at?: string } {
+    return hours === 0 ? {} : { expires_at: new Date(now.value.getTime() + hours * 3_600_000).toISOString() }
+}
+
+function hasExpired(token: Token): boolean {
+    return token.expires_at != null && new Date(token.expires_at) <= now.value
+}
 
 interface Made {
     name: string
@@ -91,9 +100,7 @@ function New(props: { onMade: () => void; onClose: () => void }) {
                     role,
                     ...(names.length === 0 ? {} : { topics: names }),
                     ...(role === 'publish' && mayCancel ? { may_cancel: true } : {}),
-                    ...(hours === 0
-                        ? {}
-                        : { expires_at: new Date(now.value.getTime() + hours * 3_600_000).toISOString() }),
+                    ...expiryIn(hours),
                 })
                 props.onMade()
             }}
@@ -172,6 +179,8 @@ const overlaps: [number, string][] = [
 function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }) {
     const { name } = props.token
     const [seconds, setSeconds] = useState(86_400)
+    const expired = hasExpired(props.token)
+    const [hours, setHours] = useState(expired ? 90 * 24 : 0)
     return (
         <ActionDialog
             title={`Rotate the token “${name}”?`}
@@ -181,7 +190,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                 const isOwn = session.value?.name === name
                 const made = await ask<Made>(`api/tokens/${encodeURIComponent(name)}/rotate`, {
                     method: 'POST',
-                    body: { overlap_seconds: seconds },
+                    body: { overlap_seconds: seconds, ...expiryIn(hours) },
                 })
                 newToken.value = made
                 // A session ends with the secret that began it.
@@ -189,7 +198,26 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                 props.onDone()
             }}
         >
-            <p>The token gets a new secret, which is shown once. The token’s name, role, topics and expiry do not change.</p>
+            <p>The token gets a new secret, which is shown once. The token’s name, role and topics do not change.</p>
+            {props.token.expires_at == null ? null : (
+                <Field label="The token expires">
+                    <select
+                        class="field"
+                        value={hours}
+                        onChange={(event) => {
+                            setHours(Number(event.currentTarget.value))
+                        }}
+                    >
+                        {lives
+                            .filter(([value]) => value !== 0 || !expired)
+                            .map(([value, words]) => (
+                                <option key={value} value={value}>
+                                    {value === 0 ? 'as before' : words}
+                                </option>
+                            ))}
+                    </select>
+                </Field>
+            )}
             <Field label="The old secret stops working">
                 <select
                     class="field"
@@ -304,6 +332,7 @@ export function Tokens() {
                                             <Time at={token.created_at} />
                                         </td>
                                         <td class="number" data-name="Expires">
+                                            {hasExpired(token) ? 'expired ' : ''}
                                             {token.expires_at == null ? 'never' : <Time at={token.expires_at} />}
                                         </td>
                                         <td class="number">
