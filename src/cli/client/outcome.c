@@ -1,5 +1,6 @@
 #include "outcome.h"
 
+#include "src/cli/args/suggestion.h"
 #include "src/cli/term/grid.h"
 #include "src/cli/term/terminal.h"
 #include "storage/model/model.h"
@@ -43,7 +44,7 @@ void outcome_hint(const char *format, ...)
     va_start(arguments, format);
     add_escaped(&line, format, arguments);
     va_end(arguments);
-    printf("  %s\n", encoder_text(&line));
+    suggest(stdout, "  %s\n", encoder_text(&line));
     encoder_close(&line);
 }
 
@@ -59,6 +60,8 @@ void outcome_members(const json_t *names, const json_t *data, struct encoder *ou
         /* The node repeats a new secret in its answer. Who has just given it needs no copy. */
         if (strcmp(name, "secret") == 0 && json_is_string(member))
             encoder_print(out, SECRET_MASK);
+        else if (strstr(json_text_of(data, name), "-----BEGIN ") != NULL)
+            encoder_print(out, "(PEM)");
         else
             value_format(out, VALUE_TEXT, member);
         between = ", ";

@@ -4,6 +4,7 @@
 #include "base/setting_text.h"
 #include "client.h"
 #include "path.h"
+#include "src/cli/args/suggestion.h"
 #include "src/definitions/definitions.h"
 
 #include <stdio.h>
@@ -47,7 +48,7 @@ static long long look_up(const struct invocation *invocation, const char *name)
     bool listed = client_each_row(client, invocation, encoder_text(&path), collect, rows);
     long long id = listed ? json_count_of(choose(rows), "id") : 0;
     if (listed && id == 0)
-        fprintf(stderr,
+        suggest(stderr,
                 "postoffice: %s the name '%s'\n  `postoffice publisher list' shows the names and "
                 "ids.\n",
                 json_array_size(rows) == 0 ? "no publisher has" : "several publishers have",

@@ -1,5 +1,7 @@
 #include "member_notes.h"
 
+#include "src/cli/args/suggestion.h"
+
 #include <stdio.h>
 
 enum { BAR = 20, MB = 1000 * 1000 };
@@ -29,9 +31,10 @@ static void print_missing(const json_t *cluster, double id)
     if (json_is_null(json_object_get(cluster, "leader")))
         printf("node %.0f is missing: a leader needs a majority of the members\n", id);
     else
-        printf("node %.0f is missing: start it, or if it is gone for good, `postoffice cluster "
-               "remove %.0f'\n",
-               id, id);
+        suggest(stdout,
+                "node %.0f is missing: start it, or if it is gone for good, `postoffice cluster "
+                "remove %.0f'\n",
+                id, id);
 }
 
 void member_notes_print(const json_t *cluster, bool only_progress)

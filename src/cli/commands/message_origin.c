@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/public_id.h"
+#include "src/cli/args/suggestion.h"
 #include "src/cli/client/path.h"
 
 #include <assert.h>
@@ -61,6 +62,12 @@ static void refuse(const char *origin_id, const json_t *copies)
     fputs("  Name one by its number.\n", stderr);
 }
 
+static bool has_sites(struct client *client)
+{
+    struct encoder path = path_of("/api/links?limit=1", NULL);
+    return json_array_size(json_object_get(get(client, &path).json, "data")) > 0;
+}
+
 /* Returns the id of the site's message at this cluster; 0: none was found; -1: it has refused. */
 static long long find_copy(struct client *client, const char *origin_id, enum message_use use)
 {
@@ -72,10 +79,13 @@ static long long find_copy(struct client *client, const char *origin_id, enum me
         id = -1;
     }
     if (!is_complete)
-        fprintf(stderr,
+        suggest(stderr,
                 "postoffice: if the message has come from a site, "
                 "`postoffice search --origin-id %s' looks further\n",
                 origin_id);
+    else if (id == 0 && has_sites(client))
+        suggest(stderr, "postoffice: a message of a site is unknown here until it has arrived, and "
+                        "`postoffice link list' shows which sites are silent\n");
     json_decref(copies);
     return id;
 }

@@ -3,6 +3,7 @@
 
 #include "base/slice_parse.h"
 #include "member_notes.h"
+#include "src/cli/args/suggestion.h"
 #include "src/cli/client/publisher_label.h"
 #include "src/cli/term/terminal.h"
 #include "status_troubles.h"
@@ -85,7 +86,7 @@ static void print_total(const char *name, const char *value, const char *command
     bool has_details = strcmp(value, "0") != 0 && strcmp(value, "-") != 0;
     printf("%-14s  %s", name, value);
     if (has_details)
-        printf("  (`%s')", command);
+        suggest(stdout, "  (`%s')", command);
     putchar('\n');
 }
 

@@ -4,6 +4,7 @@
  * anything is sent, so that a truncated file is never published in part. */
 #include "base/text_file.h"
 #include "json_values.h"
+#include "src/cli/args/suggestion.h"
 #include "src/cli/term/terminal.h"
 #include "stream.h"
 
@@ -67,10 +68,9 @@ static void report_fault(const char *path, struct file_values *values)
     fprintf(stderr, "postoffice: %s: line %" PRIu64 ", column %zu: %s. Nothing was sent.\n", path,
             values->line, column, scan->failure);
     if (values->number > 0)
-        fputs("  With one JSON text per line, `postoffice send -t TOPIC < "
-              "FILE' sends the\n"
-              "  valid lines.\n",
-              stderr);
+        suggest(stderr, "  With one JSON text per line, `postoffice send -t TOPIC < "
+                        "FILE' sends the\n"
+                        "  valid lines.\n");
 }
 
 static bool is_blank(struct slice text)
@@ -153,9 +153,9 @@ int send_file(const struct invocation *invocation, struct client *client, struct
     if (text_file_read(path, FILE_BYTES_MAX, &text, &error) != 0) {
         fprintf(stderr, "postoffice: %s: %s\n", path, error.text);
         if (error.code == ERR_TOO_LARGE)
-            fputs("  `postoffice send -t TOPIC < FILE' takes any size, with one JSON text per "
-                  "line.\n",
-                  stderr);
+            suggest(stderr,
+                    "  `postoffice send -t TOPIC < FILE' takes any size, with one JSON text per "
+                    "line.\n");
     } else if (check(&stream, path, encoder_slice(&text), &count)) {
         struct file_values values = values_of(invocation, encoder_slice(&text));
         stream.values = &values;
