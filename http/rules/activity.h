@@ -13,6 +13,7 @@ struct publisher_activity {
     /* With `batch`, the messages in the requests in flight, without the first of each request. */
     uint32_t followers;
     bool awaits_handshake; /* A request waits until the node has time for its TLS handshake. */
+    bool has_connected;    /* A request is in flight, and the last that tried has connected. */
     bool has_scaled;       /* Concurrent requests have not slowed the target down. */
     bool rejects_batches;  /* The last failure was an error response to several messages. */
     double rate_per_second;

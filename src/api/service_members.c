@@ -17,6 +17,7 @@ struct member_change {
     char address[MEMBER_ADDRESS_SIZE];
     bool has_joined;
     struct author author;
+    uint32_t repeated; /* The deliveries that a transfer has left in flight. */
     struct arena kept; /* The author's texts. */
 };
 
@@ -30,8 +31,11 @@ static void free_change(struct member_change *change)
 
 static void answer(struct member_change *change, int code, const char *field, const char *detail)
 {
-    struct backend_result result = {
-        .ticket = change->ticket, .code = code, .field = field, .detail = detail};
+    struct backend_result result = {.ticket = change->ticket,
+                                    .code = code,
+                                    .field = field,
+                                    .detail = detail,
+                                    .repeated = change->repeated};
     service_answer(change->service, &result);
     free_change(change);
 }
@@ -70,10 +74,10 @@ static uint32_t find_member(const struct service *service, uint32_t node_id, con
 
 static const char no_target[] = "is invalid: the id of another voter that is up is expected";
 
-static void on_handed_over(void *context, int code, bool drained)
+static void on_handed_over(void *context, int code, uint32_t open)
 {
     struct member_change *change = context;
-    (void)drained; /* Messages that were still in flight are flagged when they are sent again. */
+    change->repeated = open;
     if (code == ERR_NOT_FOUND)
         answer(change, ERR_INVALID, "to", no_target);
     /* Not 503: clients would repeat it, and each try holds up publishing. */
@@ -122,10 +126,9 @@ static void on_changed(void *context, const struct error *error)
 
 /* Answers a request to remove the leader, once that has stepped down. The client repeats
  * the request, and the next leader removes this node. */
-static void on_stepped_down(void *context, int code, bool drained)
+static void on_stepped_down(void *context, int code, uint32_t)
 {
     struct member_change *change = context;
-    (void)drained;
     if (code == 0)
         answer(change, ERR_UNAVAILABLE, NULL, "another node leads now");
     else

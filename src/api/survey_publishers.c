@@ -38,7 +38,8 @@ static enum trouble_kind kind_of(const struct publisher_view *view,
     if (cause == CAUSE_DEAD)
         return now_ms < counts->last_error_ms + FAILED_LATELY_MS ? TROUBLE_DEAD_LETTERS
                                                                  : no_trouble;
-    if (cause == CAUSE_NONE)
+    /* A request within its timeout is no trouble, unless messages wait behind it. */
+    if (cause == CAUSE_NONE || (cause == CAUSE_UNANSWERED && counts->backlog <= counts->open))
         return no_trouble;
     if (cause == CAUSE_PAUSED)
         return TROUBLE_PAUSED;

@@ -1,13 +1,10 @@
 #include "forward_reading.h"
 
-enum {
-    TELL_MS = PULL_READING_MS / 2,
-    OLD_NODE_MS = 6 * 3600 * 1000, /* To ask again costs a poll, and a line in the node's log. */
-};
+enum { TELL_MS = PULL_READING_MS / 2 };
 
 bool forward_reading_begin(struct forward_reading *reading, uint64_t now_ms)
 {
-    reading->tells = !reading->was_late && reading->old_until_ms <= now_ms;
+    reading->tells = !reading->was_late;
     reading->began_ms = reading->told_ms = now_ms;
     reading->gap_ms = 0;
     return reading->tells;
@@ -40,10 +37,4 @@ void forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t
 void forward_reading_late(struct forward_reading *reading)
 {
     reading->was_late = reading->was_slow;
-}
-
-void forward_reading_refused(struct forward_reading *reading, uint64_t now_ms)
-{
-    reading->tells = false;
-    reading->old_until_ms = now_ms + OLD_NODE_MS;
 }

@@ -2,9 +2,8 @@
  * reading an answer, and computes how long the node then waits for the results
  * (storage/model/pull.h).
  *
- * The poll's field `reading` is left out in two cases: the node does not know it, or such a
- * notice has arrived too late over this network. The node then allows the whole time that
- * the answer's size permits. No I/O. Thread: main. */
+ * The poll's field `reading` is left out if such a notice has arrived too late over this network.
+ * The node then allows the whole time that the answer's size permits. No I/O. Thread: main. */
 #ifndef POSTOFFICE_CLI_FORWARD_READING_H
 #define POSTOFFICE_CLI_FORWARD_READING_H
 
@@ -12,8 +11,7 @@
 
 /* The state starts zero-initialised. */
 struct forward_reading {
-    uint64_t old_until_ms; /* Until this time the node is assumed not to know `reading`. */
-    bool was_slow;         /* The last large answer took longer than PULL_READING_MS. */
+    bool was_slow; /* The last large answer took longer than PULL_READING_MS. */
     /* A request of a slow answer has timed out, and no large answer was quick since. */
     bool was_late;
     /* The remaining members describe the last poll. */
@@ -35,7 +33,5 @@ void forward_reading_told(struct forward_reading *reading, uint64_t now_ms);
 void forward_reading_end(struct forward_reading *reading, size_t bytes, uint64_t now_ms);
 /* Notes that a request has timed out. */
 void forward_reading_late(struct forward_reading *reading);
-/* Notes that the node has refused the field `reading`. */
-void forward_reading_refused(struct forward_reading *reading, uint64_t now_ms);
 
 #endif

@@ -18,6 +18,7 @@ struct permit_issuer {
     _Atomic uint64_t held_until_ms;
     pthread_mutex_t mutex; /* The lock of the bucket. */
     struct bucket bucket;
+    atomic_bool has_connected;
 };
 
 struct permit_issuer *permit_issuer_new(void)
@@ -100,7 +101,18 @@ bool permit_take_token(const struct permit *permit, uint64_t now_ms)
     pthread_mutex_lock(&issuer->mutex);
     bool has_token = bucket_take(&issuer->bucket, at_once ? permit->dispatched_ms : now_ms);
     pthread_mutex_unlock(&issuer->mutex);
+    atomic_store_explicit(&issuer->has_connected, true, memory_order_relaxed);
     return has_token;
+}
+
+void permit_issuer_note_unreachable(struct permit_issuer *issuer)
+{
+    atomic_store_explicit(&issuer->has_connected, false, memory_order_relaxed);
+}
+
+bool permit_issuer_has_connected(const struct permit_issuer *issuer)
+{
+    return atomic_load_explicit(&issuer->has_connected, memory_order_relaxed);
 }
 
 void permit_issuer_suspend(struct permit_issuer *issuer)

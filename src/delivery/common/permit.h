@@ -46,6 +46,10 @@ void permit_issuer_hold(struct permit_issuer *issuer, uint64_t until_ms);
 void permit_issuer_limit(struct permit_issuer *issuer, uint32_t rate, uint64_t now_ms);
 /* Returns a copy of the token bucket of the issuer's rate limit. */
 struct bucket permit_issuer_bucket(struct permit_issuer *issuer);
+/* A request takes its token once it has a connection. So the issuer knows whether one has got that
+ * far since the last that could not connect. */
+void permit_issuer_note_unreachable(struct permit_issuer *issuer);
+bool permit_issuer_has_connected(const struct permit_issuer *issuer);
 
 /* ---- Checking and suspending permits, on any thread ---- */
 

@@ -75,6 +75,11 @@ bool leadership_is_running(const struct leadership *leadership);
 
 /* Stops granting; deliveries in flight may end. */
 void leadership_drain(struct leadership *leadership);
+/* Lets the drained publishers with quick targets go on, until the next leadership_drain(). Meanwhile
+ * leadership_is_drained() speaks only of the others. */
+void leadership_spare(struct leadership *leadership);
+/* Returns how many messages the next leader would find in doubt. */
+uint32_t leadership_count_open(const struct leadership *leadership);
 /* Delivers again, beginning with a takeover, if this node still leads. */
 void leadership_resume(struct leadership *leadership, uint64_t now_ms);
 bool leadership_is_draining(const struct leadership *leadership);

@@ -91,7 +91,7 @@ void schedules_read_done(struct scheduler *scheduler, const struct delivery_read
 static bool may_release(const struct scheduler *scheduler)
 {
     const struct restrictions *restrictions = scheduler->options.restrictions;
-    return !restrictions->draining && !restrictions->clock_wrong;
+    return (!restrictions->draining || restrictions->spares) && !restrictions->clock_wrong;
 }
 
 void schedules_run(struct scheduler *scheduler, uint64_t now_ms)

@@ -2950,6 +2950,8 @@ export interface components {
             fetcher?: string;
             /** @description For slow networks; needs `fetcher`. If this field is true or false, a large response adds at most five seconds to the timeout of its requests. true says that an earlier response is still downloading, and restarts that time. */
             reading?: boolean | null;
+            /** @description For long jobs; needs `fetcher`. If this field is false, the fetched requests time out once the process has not sent true for 30 seconds, unless they have `at_most_once`. It never extends `seconds_timeout`. */
+            working?: boolean | null;
         };
         PullResult: {
             /** @description The `receipt` of the pulled request. */
