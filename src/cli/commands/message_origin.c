@@ -64,7 +64,8 @@ static void refuse(const char *origin_id, const json_t *copies)
 
 static bool has_sites(struct client *client)
 {
-    struct encoder path = path_of("/api/links?limit=1", NULL);
+    struct encoder path = {};
+    encoder_print(&path, "/api/links?limit=1");
     return json_array_size(json_object_get(get(client, &path).json, "data")) > 0;
 }
 
