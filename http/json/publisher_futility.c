@@ -30,6 +30,11 @@ static void refuse_for_any(const struct publisher_options *options, uint64_t now
         problem_field(problem, "target", unfilled);
     if (contains(options->headers, "{{/"))
         problem_field(problem, "headers", unfilled);
+    struct slice secret = options->secret;
+    if (secret.length > 0 &&
+        (secret.data[secret.length - 1] == '\n' || secret.data[secret.length - 1] == '\r'))
+        problem_field(problem, "secret",
+                      "ends with a line break, which the receiver's secret lacks");
     if (trusted_until_ms != 0 && trusted_until_ms <= now_ms)
         problem_field(problem, "ca_certificate", "has expired, so every request would fail");
 }
@@ -120,6 +125,7 @@ void publisher_refuse_futile(const struct publisher_options *options,
     const struct publisher_options fresh = {
         .target = if_new(options->target, stored->target),
         .headers = if_new(options->headers, stored->headers),
+        .secret = if_new(options->secret, stored->secret),
         .filter = if_new(options->filter, stored->filter),
         .delete_when = if_new(options->delete_when, stored->delete_when),
         .delete_path = if_new(options->delete_path, stored->delete_path),

@@ -18,7 +18,8 @@ from terminal import Terminal
 
 def suggested(text, start):
     """Returns the arguments of the suggested command that begins so."""
-    return shlex.split(re.search(rf"postoffice ({start}[^'\n]*)", text)[1])
+    command = re.search(rf"postoffice ({start}[^'\n]*)", text)[1]
+    return shlex.split(re.sub(r" --url \S+", "", command))
 
 
 def warnings_of(answer):
@@ -55,7 +56,7 @@ def test_a_test_of_an_original_body_says_that_it_has_no_signature(node, new_rece
         target = f"--target={new_receiver(fail(401)).url}"
         told = on_terminal(node, "publisher", "create", "-t", "in", target, *flags, columns=250)
         tested = run_at(node, *suggested(told, "publisher test"))
-        assert tested.returncode == 1 and f"test {identity}" in told
+        assert tested.returncode == 1 and suggested(told, "publisher test")[-1] == str(identity)
         assert ("A test lacks" in told) == ("A test lacks" in tested.stderr) == bool(flags)
 
 

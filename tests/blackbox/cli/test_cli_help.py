@@ -118,6 +118,7 @@ def test_help_has_the_defaults_of_the_node(node):
         {"topic": "orders", "target": "http://x.example/", "type": "http", "active": False},
     ).json()["data"]
     words = {"never": None, "no limit": None, "all": None, "30s": 30, "1h": 3600, "false": False}
+    words["true if the URL looks like a credential"] = False
     text = " ".join(help_of("publisher", "create").split())
     told = dict(re.findall(r" --([a-z0-9-]+)=\S+ (?:(?! --).)*?\(default: ([^)]+)\)", text))
     told = {name: default for name, default in told.items() if name.replace("-", "_") in made}
