@@ -24,7 +24,7 @@ async function prepare(topic, messages, options) {
         ids,
         cluster,
         receiver,
-        visit: (t, address) => open(t, cluster.nodes[0].url, address),
+        visit: (t, address, options) => open(t, cluster.nodes[0].url, address, options),
         got: () => receiver.got.filter(({ path }) => path.startsWith(`/${topic}`)),
         stored: () => cluster.api('GET', `/api/publishers/${id}`),
     }
@@ -67,7 +67,7 @@ test('a test opens filled if a template needs values, and shows that it is loadi
 
 test('a test is filled from the newest message even if a template fails for it, and never unasked from a deletion', async (t) => {
     const messages = ['"payload":{"id":7,"op":"d"}', '"payload":{"id":7,"op":"c"}']
-    const { id, ids, cluster, visit, got } = await prepare('newest', messages, { from_now: true, path_template: '/{{/payload/ID}}', ...deletes })
+    const { id, ids, cluster, visit, got } = await prepare('newest', messages, { from_now: true, ordering: 'key', path_template: '/{{/payload/ID}}', ...deletes })
     const page = await visit(t, `publishers/${id}`)
     await press(page, 'Test…')
     await says(page, `This is a copy of message ${ids[1]}.`)
@@ -186,7 +186,7 @@ test('a dead letter that would overwrite newer data is offered the replay that k
     const { id, ids, visit, got, stored } = await prepare('mirror', messages, { ordering: 'key', max_attempts: 1, method: 'PUT', ...deletes })
     await until('it is overtaken', async () => (await stored()).delivered === 2)
     receiver.answer('/mirror', 200)
-    const page = await visit(t, `publishers?host=${new URL(receiver.url).host}`)
+    const page = await visit(t, `publishers?host=${new URL(receiver.url).host}`, { expected: [/409/] })
     await press(page, 'Send dead letters again…')
     await says(page.getByRole('dialog'), 'are left out, because their dead letters could overwrite newer data')
     await page.goto(`publishers/${id}`)
