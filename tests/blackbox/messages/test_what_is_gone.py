@@ -1,5 +1,7 @@
 """What a node still says about messages that were discarded or removed."""
 
+import pytest
+
 from node import wait_next_millisecond, wait_until
 from receiver import fail
 from steps.access import command, holder, limited, new_token
@@ -7,6 +9,7 @@ from steps.cli import good, run_at
 from steps.delivery import publish
 from steps.messages import cancelled, discard, erase, replay, schedule, wait_done
 from steps.storage import backup, restore
+from steps.upgrade import wait_level
 
 FAST = {"seconds_retry": 1, "retry_max_seconds": 1}
 QUOTA = {"max_backlog_bytes": 64 * 1024, "when_full": "drop_oldest"}
@@ -101,8 +104,10 @@ def test_a_replay_says_that_its_range_begins_before_the_oldest_message(node, rec
     assert warning in run_at(node, "replay", "start", "1").stderr
 
 
-def test_a_replay_that_says_nothing_lacks_no_message(node, receiver, seed):
+@pytest.mark.parametrize("edge", ["from", "received_from"])
+def test_a_replay_that_says_nothing_lacks_no_message(node, receiver, seed, edge):
     """Erasure makes the holes that retention leaves behind an old dead letter."""
+    wait_level(node)
     node.topic()
     node.publisher(receiver.url)
     times = {}
@@ -116,7 +121,7 @@ def test_a_replay_that_says_nothing_lacks_no_message(node, receiver, seed):
         erase(node, str(number))
         gone.append(number)
         for start, time in times.items():
-            told = removed_before(node, **{"from": time})
+            told = removed_before(node, **{edge: time})
             if start <= max(gone):
                 assert told is not None and told > times[max(gone)], (start, gone)
             elif start > max(gone) + 1:
