@@ -72,14 +72,18 @@ static uint32_t find_member(const struct service *service, uint32_t node_id, con
 
 /* ---- Leadership ---- */
 
-static const char no_target[] = "is invalid: the id of another voter that is up is expected";
+static const char *no_target(const struct member_change *change)
+{
+    return change->node_id != 0 ? "is invalid: the id of another voter that is up is expected"
+                                : "cannot be chosen: a transfer needs another voter that is up";
+}
 
 static void on_handed_over(void *context, int code, uint32_t open)
 {
     struct member_change *change = context;
     change->repeated = open;
     if (code == ERR_NOT_FOUND)
-        answer(change, ERR_INVALID, "to", no_target);
+        answer(change, ERR_INVALID, "to", no_target(change));
     /* Not 503: clients would repeat it, and each try holds up publishing. */
     else if (code == ERR_UNAVAILABLE)
         answer(change, ERR_CONFLICT, NULL,
@@ -106,7 +110,7 @@ static bool has_target(const struct service *service, uint32_t to)
 static void refuse_transfer(struct member_change *change, int code)
 {
     if (code == ERR_NOT_FOUND)
-        refuse(change, ERR_INVALID, "to", no_target);
+        refuse(change, ERR_INVALID, "to", no_target(change));
     else
         refuse(change, code, NULL,
                code == ERR_BUSY ? "a leadership transfer is already in progress" : NULL);

@@ -221,6 +221,7 @@ def test_leadership_goes_to_another_voter(shared):
         problem = assert_problem(shared.post("/api/cluster/transfer", to), 400)
         assert "another voter" in problem["errors"][0]["detail"]
         assert problem["detail"].startswith("to: ")
+        assert ("is invalid" in problem["detail"]) == bool(to)
 
 
 def test_metrics_count(node, receiver):
