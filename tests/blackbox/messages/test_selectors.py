@@ -77,11 +77,11 @@ def test_a_piece_of_a_payload_is_found_in_any_layout(node, seed):
     assert [found(text) for text in (r'a,\"b', '"order": 47 11', '"order": 1')] == [0, 0, 0]
 
 
-def test_a_discard_takes_its_text_literally(node):
+def test_a_discard_takes_its_text_as_a_search_does(node):
     node.publisher("https://crm.example/", active=False)
     payloads = ['{"id":7,"to":"a, b"}', '{"id": 7}', '{"id" : 70}']
     for payload in payloads:
         node.post("/api/messages", f'{{"topic":"orders","payload":{payload}}}')
-    for text in ('"id": 7', '"id":7', ": ", ", ", "7 }"):
+    for text, count in {'"id": 7': 3, '"id":7': 3, "7 }": 1, "a, b": 1, "a,b": 0, "7 0": 0}.items():
         counted = replay(node, action="discard", q=text, dry_run=True).json()["data"]
-        assert counted["matched"] == sum(text in each for each in payloads), text
+        assert counted["matched"] == count, text
