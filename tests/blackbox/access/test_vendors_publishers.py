@@ -188,3 +188,15 @@ def test_a_publisher_comes_and_goes_with_of_customer(node, new_receiver):
     assert patch(customer, 1, description="mine").status == 404
     assert patch(customer, 2, description="mine").status == 200
     assert [each["id"] for each in customer.get("/api/publishers").json()["data"]] == [2]
+
+
+def test_a_customer_learns_what_to_do_if_a_hidden_publisher_has_its_url(node, new_receiver):
+    receiver = new_receiver(fail(422))
+    customer = prepare(node, receiver, VENDORS[2:3])
+    taken = f"{receiver.url}/billing-2"
+    for answer in (
+        customer.post("/api/publishers", {"type": "http", "topic": "orders", "target": taken}),
+        patch(customer, 1, target=taken),
+        patch(customer, 1, name="billing-2"),
+    ):
+        assert answer.status == 409 and "ask the operator" in str(answer.errors), answer
