@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-enum { STEPS = 700, HISTORIES = 8 };
+enum { STEPS = 700, HISTORIES = 32 };
 
 /* What it takes to break some of the rules is rare: several histories. */
 static bool notices(struct trial *trial, enum naive_twist twist, uint64_t seed, char *words,
