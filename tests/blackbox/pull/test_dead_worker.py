@@ -1,12 +1,13 @@
 """The long jobs of a dead worker go to another, and those of a living one stay where they are."""
 
+import json
 import signal
 
 import pytest
 
 from node import PATIENCE, wait_until
 from puller import delivery, fetch, poll, settle
-from receiver import hang, ok
+from receiver import Reply, hang, ok
 
 SILENCE = 30
 
@@ -38,6 +39,30 @@ def test_only_a_dead_worker_loses_its_jobs(cluster, new_receiver, new_forward):
     state = leader.publisher_state(1)
     assert (state["in_flight"], state["state"], len(of_living.arrived())) == (4, "active", 3)
     settle(follower, plain)
+
+
+@pytest.mark.long
+def test_a_worker_with_jobs_asks_often_during_an_outage(node, new_receiver, new_forward):
+    """With the pauses of an idle worker, so many failures would take longer than the silence."""
+    refusals, heartbeats = [], []
+
+    def front(request):
+        if refusals:
+            return Reply(refusals.pop())
+        if json.loads(request.body).get("working"):
+            heartbeats.append(request)
+        answer = node.post(request.path, json.loads(request.body))
+        return Reply(answer.status, {"content-type": "application/json"}, answer.body)
+
+    node.topic()
+    node.publisher("pull://anonymous/", seconds_timeout=3600)
+    node.publish(1)
+    service = new_receiver(hang)
+    new_forward([new_receiver(front).url.removesuffix("/hook")], service.url, "--max=1")
+    service.wait_requests(1)
+    refusals.extend([502] * 9)
+    wait_until(lambda: heartbeats and not refusals, "it is heard again", SILENCE + PATIENCE)
+    assert (delivery(node, 1)["last_error"], len(service.arrived())) == (None, 1)
 
 
 @pytest.mark.parametrize("body", [{"working": True}, {"working": "yes", "fetcher": "a"}])
