@@ -116,3 +116,17 @@ def test_a_refusal_at_any_member_is_a_problem_until_the_token_is_replaced(new_cl
     assert not any(works(follower, secret) for secret in secrets.values())
     wait_until(lambda: titles(leader, "token_expired") == [], "both have ended")
     cluster.wait_agreement()
+
+
+def test_an_old_secret_of_a_renewed_token_does_not_hide_an_expired_one(new_node, clock):
+    node = guard(new_node(prefix=clock.prefix))
+    node.topic()
+    end = in_days(10)
+    shop, till = (new_token(node, name, "read", expires_at=end) for name in ("shop", "till"))
+    customer = new_token(node, "acme", "subscribe", ["orders"])
+    assert rotate(node, "till", expires_at=in_days(90), overlap_seconds=30 * DAY).status == 200
+    let_pass(clock, [node], 11)
+    assert not works(node, shop) and not works(node, till)
+    assert titles(node, "token_expired") == ["Token shop has expired, and is still in use"]
+    seen = node.get("/api/troubles", headers=bearer(customer))
+    assert seen.status == 200 and b"token_expired" not in seen.body
