@@ -5,12 +5,15 @@ The tests of the rules feed them with made-up series. This finds an alert that c
 
 import re
 import shutil
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from link_line import Line, link, listed
+from link_line import Line, guard, link, listed
 from node import ROOT, wait_until
 from receiver import fail
+from steps.access import bearer, new_token
+from steps.clustering import Clock
 from steps.metrics import scrape
 from steps.storage import LIMIT, backup, fill, restore, send
 from steps.upgrade import wait_level
@@ -114,11 +117,23 @@ def member_faulty(node, use):
     return cluster.nodes
 
 
+def token_expired(node, use):
+    clock = Clock(use("tmp_path"), "+0d")
+    node = guard(use("new_node")(prefix=clock.prefix))
+    end = datetime.now(UTC) + timedelta(days=10)
+    secret = new_token(node, "shop", "read", expires_at=end.isoformat())
+    assert node.stop() == 0
+    clock.set("+11d")
+    node.start()
+    wait_until(lambda: node.get("/api/topics", headers=bearer(secret)).status == 401, "it is refused")
+    return [node]
+
+
 CAUSES = {
     each.__name__: each
     for each in (
         gone, restored, paused, circuit_open, dropped, topic_full, keys_full, site_loss,
-        member_faulty,
+        member_faulty, token_expired,
     )
 }
 

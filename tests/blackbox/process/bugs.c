@@ -1,6 +1,7 @@
 /* bugs.c - makes the thread that gets SIGUSR2 run into the bug that BUG names, for LD_PRELOAD.
  * Compile it without optimization. */
 #include <assert.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@ static int overflow_stack(int depth)
 static void corrupt_heap(void)
 {
     char *block = malloc(5000);
-    memset(block, 'A', 5016);
+    memset(block, 'A', malloc_usable_size(block) + 16);
     free(block);
 }
 
