@@ -6,10 +6,10 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from node import wait_until
+from node import BINARY, wait_until
 from receiver import Reply
 from steps.cli import good, run_at
-from steps.upgrade import wait_level
+from steps.upgrade import needs_released, released, wait_level
 
 pytestmark = pytest.mark.sanitize
 
@@ -146,6 +146,57 @@ def test_an_erasure_does_not_shorten_a_replay(node, receiver, documents):
     documents.versions = {}
     assert finish(node, replay(node))["order"] == "kept"
     assert documents.versions == {"a": 1, "c": 3}
+
+
+@needs_released
+def test_an_erasure_by_an_earlier_release_does_not_shorten_a_replay(new_node, receiver):
+    """Its store does not tell an erasure from retention."""
+    node = new_node(start=False)
+    node.binary = released("2.0.0")
+    node.start()
+    node.topic()
+    node.publisher(receiver.url, ordering="key")
+    _, erased, _ = (node.publish_keyed(version, key) for version, key in enumerate("abc", 1))
+    node.wait_backlog(1)
+    assert node.delete(f"/api/messages/{erased}").status == 200
+    assert node.stop() == 0
+    node.binary = BINARY
+    node.start()
+    wait_level(node)
+    assert replay(node, dry_run=True).json()["data"]["matched"] == 2
+
+
+def test_a_replay_leaves_out_no_message_within_the_retention(node, receiver, documents):
+    old = overtaken(node, receiver, documents)
+    node.request("PATCH", "/api/topics/orders", {"retention_seconds": 1})
+    wait_until(lambda: node.get(f"/api/messages/{old + 1}").status == 404, "it is removed")
+    node.request("PATCH", "/api/topics/orders", {"retention_seconds": 3600})
+    assert is_outdated(replay(node))
+    assert node.request("PATCH", "/api/publishers/1", {"method": "POST"}).status == 200
+    tried = replay(node, dry_run=True).json()["data"]
+    assert (tried["matched"], tried["order"]) == (1, "partial")
+
+
+def test_a_replay_begins_behind_what_a_quota_has_removed(node, receiver, documents):
+    old = overtaken(node, receiver, documents)
+    quota = {"max_backlog_bytes": 1 << 20}
+    assert node.request("PATCH", "/api/topics/orders", quota).status == 200
+    for number in range(12):
+        node.wait_state(node.publish_keyed("x" * 100_000, f"large{number}"), "delivered")
+    assert node.get(f"/api/messages/{old + 1}").status == 404
+    assert finish(node, replay(node))["order"] == "kept"
+    assert documents.versions["a"] == 2
+
+
+def test_a_checked_replay_warns_of_no_overwriting(node, receiver, documents):
+    documents.failing = {1: 422}
+    node.publisher(receiver.url, **MIRRORS)
+    node.wait_state(node.publish_keyed(1, "a"), "dead")
+    for which in (["1"], ["--host", receiver.url.split("/")[2]]):
+        words = ("replay", "start", *which, "--state=dead", "--dry-run")
+        told = run_at(node, *words).stderr
+        assert "new messages wait" in told and "can overwrite" not in told
+        assert "can overwrite" in run_at(node, *words, "--overwrite").stderr
 
 
 def test_a_new_order_holds_for_a_waiting_retry(node, receiver, documents):
