@@ -41,6 +41,9 @@ static inline bool damage_is_repairable(enum database database)
     return database != DATABASE_META && database != DATABASE_GLOBAL;
 }
 
+/* Returns whether the other records tell all that this database holds. */
+bool damage_is_derived(enum database database);
+
 /* Notes damage. Only the first error is kept. */
 void damage_note(struct damage *damage, const struct error *error);
 /* Returns whether damage was noted, and the first error in *ret_first, which may be NULL. */

@@ -125,6 +125,8 @@ static int run_steps(struct repair *repair)
     if (rc == 0)
         rc = repair_deliveries(repair);
     if (rc == 0)
+        rc = repair_replays(repair);
+    if (rc == 0)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY, index_request);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_IDEMPOTENCY_TIME, check_request);

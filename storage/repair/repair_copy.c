@@ -133,7 +133,7 @@ static int end_database(struct salvage *salvage)
                      database_name(salvage->database));
 }
 
-static int on_database(void *context, const char *name, uint64_t records)
+static int on_database(void *context, const char *name, uint64_t records, bool *ret_is_derived)
 {
     struct salvage *salvage = context;
     for (int i = 0; i < DATABASE_COUNT; i++) {
@@ -143,6 +143,7 @@ static int on_database(void *context, const char *name, uint64_t records)
         salvage->database = (enum database)i;
         salvage->last.length = 0;
         salvage->missing = records;
+        *ret_is_derived = damage_is_derived(salvage->database);
         return rc;
     }
     return error_set(salvage->repair->error, ERR_CORRUPT,

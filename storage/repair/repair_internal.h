@@ -42,8 +42,10 @@ int repair_messages(struct repair *repair);
 int repair_blocks(struct repair *repair);
 /* Reports which messages of the topics cannot be read. */
 int repair_tell_messages(struct repair *repair);
-/* Repairs the indexes of deliveries and the counters of publishers. Call it last. */
+/* Repairs the indexes of deliveries and the counters of publishers. */
 int repair_deliveries(struct repair *repair);
+/* Repairs the counters of replays. Call it last. */
+int repair_replays(struct repair *repair);
 
 /* Copies the undamaged records to a new store, on which the other steps then work. */
 int repair_copy(struct repair *repair, const char *from, const char *to, uint64_t map_bytes);

@@ -5,19 +5,15 @@
 #include "storage/model/feature_level.h"
 #include "storage/query/view.h"
 #include "storage/repair/repair.h"
+#include "storage/tables/delivery_row.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 enum { HISTORIES = 3, STEPS = 300 }; /* The last one has blocks and collapse_seconds. */
-
-/* The other records tell all that these hold. */
-static const enum database derived[] = {
-    DATABASE_LOG,      DATABASE_TOPIC_NAME,   DATABASE_TOPIC_PUBLISHER,
-    DATABASE_TARGET,   DATABASE_RETRY_DUE,    DATABASE_DELIVERY_STATE,
-    DATABASE_BLOCKED,  DATABASE_KEY_INDEX,    DATABASE_BLOCKED_FIRST,
-    DATABASE_SCHEDULE, DATABASE_SCHEDULED_ID, DATABASE_RELEASED,
-    DATABASE_GONE,     DATABASE_THIN};
 
 static struct view *look(struct fixture *fixture)
 {
@@ -159,22 +155,20 @@ static void repair_each_index(struct trial *trial)
 {
     trial_purge(trial); /* The indexes of what was deleted are not derived again. */
     uint32_t lifted = lifted_cancellations(&trial->first);
-    for (size_t i = 0; i < sizeof derived / sizeof *derived; i++) {
+    for (enum database i = 0; i < DATABASE_COUNT; i++) {
         struct state_hash hash = store_state_hash(trial->first.store);
-        if (!harm(trial, derived[i], FIXTURE_ONE_BYTE))
+        if (!damage_is_derived(i) || !harm(trial, i, FIXTURE_ONE_BYTE))
             continue;
         assert_int_equal(repair(&trial->first).deleted, 1);
-        if (derived[i] == DATABASE_DELIVERY_STATE &&
-            lifted_cancellations(&trial->first) + 1 == lifted) {
+        if (i == DATABASE_DELIVERY_STATE && lifted_cancellations(&trial->first) + 1 == lifted) {
             expect_sound(&trial->first);
             return;
         }
         /* These runs come back in other pieces, and `kidx` with all messages that have a key. */
-        if (derived[i] == DATABASE_LOG || derived[i] == DATABASE_GONE ||
-            derived[i] == DATABASE_KEY_INDEX)
-            expect_as_modelled(trial, derived[i]);
+        if (i == DATABASE_LOG || i == DATABASE_GONE || i == DATABASE_KEY_INDEX)
+            expect_as_modelled(trial, i);
         else
-            expect_hash(&trial->first, hash, derived[i]);
+            expect_hash(&trial->first, hash, i);
     }
 }
 
@@ -182,6 +176,48 @@ static void test_an_index_is_derived_again(void **state)
 {
     (void)state;
     with_histories(repair_each_index);
+}
+
+/* Sets the depth of the database's tree to 0, in every version of the list of databases. */
+static void cut_off(struct fixture *fixture, enum database database)
+{
+    enum { DEPTH_AT = 6 };
+    char path[256];
+    uint8_t node[64] = {48, 0, 0, 0, 2, 0, (uint8_t)strlen(database_name(database)), 0};
+    size_t length = 8 + (size_t)node[6];
+    memcpy(node + 8, database_name(database), node[6]);
+    close_store(fixture);
+    snprintf(path, sizeof path, "%s/data.mdb", fixture->directory);
+    int file = open(path, O_RDWR);
+    size_t size = (size_t)lseek(file, 0, SEEK_END);
+    uint8_t *map = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    assert_ptr_not_equal(map, MAP_FAILED);
+    for (uint8_t *at = map; (at = memmem(at, size - (size_t)(at - map), node, length)) != NULL;) {
+        at += length;
+        at[DEPTH_AT] = 0;
+    }
+    munmap(map, size);
+    close(file);
+}
+
+static void lose_each_index(struct trial *trial)
+{
+    uint64_t deleted = 0;
+    trial_purge(trial);
+    bool has_lifted = lifted_cancellations(&trial->first) > 0;
+    for (enum database i = 0; i < DATABASE_COUNT; i++) {
+        if (!damage_is_derived(i) || (i == DATABASE_DELIVERY_STATE && has_lifted))
+            continue;
+        cut_off(&trial->first, i);
+        deleted += repair(&trial->first).deleted;
+        expect_as_modelled(trial, i);
+    }
+    assert_true(deleted > 0);
+}
+
+static void test_an_index_that_cannot_be_reached_is_derived_again(void **)
+{
+    with_histories(lose_each_index);
 }
 
 /* ---- Something is lost ---- */
@@ -233,6 +269,42 @@ static bool all_stay(const struct encoder *before, const struct encoder *after)
             return false;
     }
     return true;
+}
+
+/* Expects that each running replay waits only for deliveries that will tell it their result. */
+static void expect_replays_to_end(struct trial *trial)
+{
+    struct view *view = look(&trial->first);
+    struct replay *replays;
+    uint32_t count;
+    assert_int_equal(
+        query_replays(view, false, 0, NAIVE_REPLAYS, &trial->first.arena, &replays, &count, NULL),
+        0);
+    for (const struct replay *job = replays; job < replays + count; job++) {
+        uint64_t waiting = 0;
+        struct delivery_row row;
+        for (uint64_t position = job->from; position <= job->upto; position++)
+            waiting += delivery_row_get(&view->transaction, job->publisher_id, position, &row,
+                                        NULL) == 0 &&
+                       row.state == DELIVERY_RETRYING && row.replay_id == job->id;
+        if (job->state == REPLAY_RUNNING && trial->naive->publishers[job->publisher_id].exists)
+            assert_true(job->matched - job->done <= waiting);
+    }
+    view_end(view);
+}
+
+static void lose_many_rows(struct trial *trial)
+{
+    for (int i = 0; i < 40 && harm(trial, DATABASE_DELIVERY, FIXTURE_ONE_BYTE); i++) {
+        repair(&trial->first);
+        expect_replays_to_end(trial);
+    }
+}
+
+static void test_every_replay_ends_after_a_repair(void **)
+{
+    with_histories(lose_many_rows);
+    with_histories_of(135248077, lose_many_rows);
 }
 
 static void lose_each(struct trial *trial)
@@ -366,6 +438,8 @@ int main(void)
         cmocka_unit_test(test_one_wrong_bit_is_corrected),
         cmocka_unit_test(test_the_rows_of_a_deleted_publisher_stay_for_its_purge),
         cmocka_unit_test(test_an_index_is_derived_again),
+        cmocka_unit_test(test_an_index_that_cannot_be_reached_is_derived_again),
+        cmocka_unit_test(test_every_replay_ends_after_a_repair),
         cmocka_unit_test(test_no_delivery_is_lost_with_another_record),
         cmocka_unit_test(test_a_batch_behind_a_blocking_message_is_flagged_when_progress_is_lost),
         cmocka_unit_test(test_deliveries_are_lost_without_the_repair),
