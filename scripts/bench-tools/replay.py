@@ -8,6 +8,7 @@ from backlog import FastReceiver, add_publisher, add_topic, drain, fill
 from nodes import Node
 
 AT_ONCE = 1000
+STRICT_MESSAGES = 2000
 PAYLOAD = '"' + "x" * 198 + '"'
 
 
@@ -76,7 +77,51 @@ def bench_without_order(arguments: argparse.Namespace) -> None:
     print(f"| {backlog:,.0f} | {replay:,.0f} | {replay / backlog:.2f} |")
 
 
+def times_in_order(arguments: argparse.Namespace, binary: Path) -> tuple[float, float]:
+    """Returns how much longer a strict replay takes than its backlog, and the seconds that a replay
+    of one key takes among many messages."""
+    node = Node(binary, arguments.data_dir, arguments.flags)
+    receiver = FastReceiver(node.place)
+
+    def replay(publisher: int, selectors: dict[str, str]) -> float:
+        began = time.monotonic()
+        made = node.post(f"/api/publishers/{publisher}/replay", selectors)["data"]
+        while node.get(f"/api/replays/{made['id']}")["data"]["state"] == "running":
+            time.sleep(0.01)
+        return time.monotonic() - began
+
+    try:
+        node.start().begin()
+        add_topic(node, "events")
+        strict = add_publisher(node, "events", receiver.url(), ordering="strict")
+        fill(node, "events", STRICT_MESSAGES)
+        backlog = drain(node, [strict])[0]
+        slower = replay(strict, {}) / backlog
+        add_topic(node, "prices")
+        keyed = add_publisher(node, "prices", receiver.url(), batch="array")
+        fill_with_keys(node, arguments.stored, arguments.stored)
+        drain(node, [keyed])
+        node.patch(f"/api/publishers/{keyed}", {"ordering": "key"})
+        return slower, replay(keyed, {"key": "product-7"})
+    finally:
+        receiver.close()
+        node.close()
+
+
+def bench_in_order(arguments: argparse.Namespace) -> None:
+    programs = [arguments.binary, *([arguments.against] if arguments.against else [])]
+    times = [times_in_order(arguments, binary) for binary in programs]
+    rows = (
+        f"{STRICT_MESSAGES:,} messages in strict order, times their backlog",
+        f"one key among {arguments.stored:,} messages, seconds",
+    )
+    print("\n| replay | this program | the other |\n|---|---|---|")
+    for row, figures in zip(rows, zip(*times, strict=True), strict=True):
+        print(f"| {row} | {' | '.join(f'{each:.2f}' for each in figures)} |")
+
+
 def bench(arguments: argparse.Namespace) -> None:
+    bench_in_order(arguments)
     bench_without_order(arguments)
     large, small = arguments.stored, arguments.stored // 10
     print(f"\nA replay of {large:,} messages with `ordering: key` and `batch`, on one node\n")
