@@ -45,6 +45,7 @@ struct model_delivery {
     uint64_t reverted_ms;
     bool revertible; /* A cancel of its replay brings its former state back. */
     uint32_t replay_id;
+    uint64_t revived_ms; /* The start of that replay if it found a dead letter; otherwise 0. */
     uint64_t due_ms;
     uint64_t since_ms; /* When it entered this state, by the log's clock. */
 };

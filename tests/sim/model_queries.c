@@ -24,6 +24,8 @@ struct model_delivery model_delivery(const struct model *model, uint32_t publish
     told.replay_id = cell->replay_id;
     told.revertible = cell->former.status != NAIVE_UNSEEN &&
                       (cell->status == NAIVE_WAITING || cell->status == NAIVE_OPEN);
+    if (cell->former.status == NAIVE_DEAD)
+        told.revived_ms = model->naive->replays[cell->replay_id].started_ms;
     told.due_ms = cell->due_ms;
     told.since_ms = cell->since_ms;
     told.reverted_ms = cell->reverted_ms;

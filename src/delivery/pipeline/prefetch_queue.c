@@ -51,6 +51,15 @@ struct prefetched prefetch_queue_pop(struct prefetch_queue *queue)
     return message;
 }
 
+void prefetch_queue_remove(struct prefetch_queue *queue, uint32_t i)
+{
+    struct prefetched *first = &queue->array[queue->first];
+    struct prefetched removed = first[i];
+    memmove(first + 1, first, i * sizeof *first);
+    *first = removed;
+    shared_message_unref(prefetch_queue_pop(queue).shared);
+}
+
 void prefetch_queue_empty(struct prefetch_queue *queue)
 {
     while (queue->count > 0)

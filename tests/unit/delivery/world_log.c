@@ -130,8 +130,8 @@ static void tell_scheduler(struct world *world, const struct command *command,
     uint32_t id;
     if (result->reordered_id != 0)
         scheduler_decided(world->scheduler, result->reordered_id, world->now_ms);
-    if (result->dropped > 0 || result->unparked)
-        scheduler_decided_topic(world->scheduler, result->topic_id, world->now_ms);
+    if (result->dropped > 0 || result->unparked || command->type == COMMAND_ERASE)
+        scheduler_changed(world->scheduler, 0, false, result, world->now_ms);
     if (command->type == COMMAND_GRANT && result->code != 0 && result->position != 0)
         scheduler_passed(world->scheduler, (uint32_t)result->id, result->position);
     if (result->code != 0)
@@ -165,7 +165,8 @@ static void tell_scheduler(struct world *world, const struct command *command,
     } else if (command->type == COMMAND_RETRY || command->type == COMMAND_DISCARD) {
         struct command_decision decision;
         assert_int_equal(command_decision_decode(command->body, &decision), 0);
-        scheduler_decided(world->scheduler, decision.publisher_id, world->now_ms);
+        scheduler_changed(world->scheduler, decision.publisher_id, command->type == COMMAND_RETRY,
+                          result, world->now_ms);
     } else if (result->only_queued) {
         scheduler_queued(world->scheduler, (uint32_t)result->id, world->now_ms);
     } else if (command->type == COMMAND_REPLAY_STEP) {
