@@ -319,6 +319,15 @@ bool __wrap_pipeline_erased(struct pipeline *pipeline, const uint64_t *ids, uint
                                   now_ms);
 }
 
+typeof(pipeline_key_changed) __real_pipeline_key_changed, __wrap_pipeline_key_changed;
+void __wrap_pipeline_key_changed(struct pipeline *pipeline, uint64_t key, uint64_t now_ms)
+{
+    if (mutant_now == MUTANT_DECISION_RELOADS_ALL)
+        pipeline_decided(pipeline, now_ms);
+    else if (mutant_now != MUTANT_CHANGED_KEY_UNHEARD)
+        __real_pipeline_key_changed(pipeline, key, now_ms);
+}
+
 int __real_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error)

@@ -208,6 +208,40 @@ void scene_replay_of_discarded(const struct sim_options *options, struct sim_res
     end(world);
 }
 
+/* ---- Progress ---- */
+
+static void discard_at_once(struct world *world, uint64_t id)
+{
+    struct node *leader = leader_of(world);
+    if (leader == NULL || proposer_check(leader->proposer, 0) != 0)
+        return;
+    command_decision_encode(proposer_begin(leader->proposer), COMMAND_DISCARD, node_wall_ms(leader),
+                            &(struct command_decision){.message_id = id});
+    proposer_end(leader->proposer, NULL, NULL, 0);
+}
+
+/* One key has a long backlog, which is discarded from its end, faster than reads end. A new message of
+ * another key must not wait for that. */
+void scene_busy_neighbour(const struct sim_options *options, struct sim_result *ret)
+{
+    enum { BACKLOG = 700, NEW = BACKLOG + 1, DISCARDS_MAX = 550 };
+    struct world *world = begin(options, ret, (struct publisher_spec){.ordering = ORDERING_KEY});
+    struct client *client = &world->clients.clients[0];
+    world->receivers.working_ms = SLOW_MS;
+    for (int i = 0; i < BACKLOG / BATCH_COUNT_MAX; i++)
+        publish(world, BATCH_COUNT_MAX);
+    AWAIT(world, is_in(world, BACKLOG, MODEL_PARKED));
+    for (uint64_t id = BACKLOG; id > BACKLOG - DISCARDS_MAX; id--) {
+        discard_at_once(world, id);
+        run_for(world, 1);
+        if (id == BACKLOG - 50)
+            client_publish(client, TOPIC, 1, KEY + 1);
+    }
+    if (!is_in(world, NEW, MODEL_OPEN) && !is_in(world, NEW, MODEL_DELIVERED))
+        oracle_violate(world, "a healthy key waits for the decisions about another");
+    end(world);
+}
+
 /* ---- Batches ---- */
 
 /* `batch` is removed while a batch connects. Its first message then fails, and the others must wait. */

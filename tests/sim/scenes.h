@@ -17,6 +17,7 @@
     X(cancelled_replay)                                                                            \
     X(replay_in_flight)                                                                            \
     X(replay_of_discarded)                                                                         \
+    X(busy_neighbour)                                                                              \
     X(removed_batch)
 
 #define X(name) sim_script scene_##name;
