@@ -1,7 +1,8 @@
 /* Lends BOUND_BORROWED_BYTES to publishers whose messages are too large for their allowance.
  *
  * A read that brings such a message is dropped while there is no loan for it, and repeated when there
- * is. The pipeline sees only a slow read. The publisher with the latest sign of life goes first.
+ * is. The pipeline sees only a slow read. Loans go by turns to the publisher with the latest sign of
+ * life, and to the one that has waited longest.
  *
  * A silent target keeps its loan until the timeout. So publishers get different parts of the reserve:
  *
@@ -35,14 +36,15 @@ static bool may_borrow_slowly(const struct scheduler *scheduler,
                               const struct delivery_publisher *publisher)
 {
     return publisher->alive_ms != 0 && publisher->borrowed_bytes == 0 &&
-           scheduler->borrowed_bytes < (size_t)2 * SILENT_BYTES;
+           scheduler->borrowed_bytes < BOUND_BORROWED_BYTES &&
+           scheduler->risked_bytes < (size_t)2 * SILENT_BYTES;
 }
 
 static bool may_borrow_now(const struct scheduler *scheduler,
                            const struct delivery_publisher *publisher)
 {
-    return scheduler->borrowed_bytes <
-           (publisher->responsive ? BOUND_BORROWED_BYTES : SILENT_BYTES);
+    return scheduler->borrowed_bytes < BOUND_BORROWED_BYTES &&
+           (publisher->responsive || scheduler->risked_bytes < SILENT_BYTES);
 }
 
 static bool may_borrow(const struct scheduler *scheduler,
@@ -52,6 +54,18 @@ static bool may_borrow(const struct scheduler *scheduler,
            (may_borrow_slowly(scheduler, publisher) && now_ms >= scheduler->slow_loan_ms);
 }
 
+static void set_loan(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                     size_t bytes)
+{
+    size_t risked = publisher->responsive ? 0 : bytes;
+    if (bytes < publisher->borrowed_bytes || risked < publisher->risked_bytes)
+        scheduler_lend_soon(scheduler);
+    scheduler->borrowed_bytes += bytes - publisher->borrowed_bytes;
+    scheduler->risked_bytes += risked - publisher->risked_bytes;
+    publisher->borrowed_bytes = bytes;
+    publisher->risked_bytes = risked;
+}
+
 bool scheduler_borrow(struct scheduler *scheduler, struct delivery_publisher *publisher,
                       size_t bytes, uint64_t now_ms)
 {
@@ -59,8 +73,7 @@ bool scheduler_borrow(struct scheduler *scheduler, struct delivery_publisher *pu
         return false;
     if (!may_borrow_now(scheduler, publisher))
         scheduler->slow_loan_ms = now_ms + bytes / SLOW_BYTES_A_MS;
-    scheduler->borrowed_bytes += bytes;
-    publisher->borrowed_bytes += bytes;
+    set_loan(scheduler, publisher, publisher->borrowed_bytes + bytes);
     return true;
 }
 
@@ -68,11 +81,7 @@ void scheduler_repay(struct scheduler *scheduler, struct delivery_publisher *pub
                      size_t held_bytes)
 {
     size_t needed = held_bytes + publisher->promised_bytes;
-    if (publisher->borrowed_bytes <= needed)
-        return;
-    scheduler->borrowed_bytes -= publisher->borrowed_bytes - needed;
-    publisher->borrowed_bytes = needed;
-    scheduler_lend_soon(scheduler);
+    set_loan(scheduler, publisher, MIN(publisher->borrowed_bytes, needed));
 }
 
 /* ---- Reads that wait ---- */
@@ -146,7 +155,7 @@ static struct waiting_read *next_read(struct scheduler *scheduler, uint64_t now_
         if (!may_borrow(scheduler, publisher, now_ms)) {
             if (may_borrow_slowly(scheduler, publisher))
                 scheduler->lend_ms = scheduler->slow_loan_ms;
-        } else if (best == NULL || publisher->alive_ms > best_ms) {
+        } else if (best == NULL || (!scheduler->lends_in_order && publisher->alive_ms > best_ms)) {
             best = each;
             best_ms = publisher->alive_ms;
         }
@@ -163,6 +172,7 @@ void scheduler_lend(struct scheduler *scheduler, uint64_t now_ms)
         struct delivery_publisher *publisher =
             table_get(&scheduler->publishers, waiting->read.publisher_id);
         (void)scheduler_borrow(scheduler, publisher, waiting->read.loan, now_ms);
+        scheduler->lends_in_order = !scheduler->lends_in_order;
         publisher->promised_bytes += waiting->read.loan;
         TAILQ_REMOVE(&scheduler->waiting_reads, waiting, link);
         scheduler->port.read(scheduler->port.context, &waiting->read);

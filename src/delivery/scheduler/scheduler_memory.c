@@ -25,7 +25,10 @@ size_t scheduler_allowance(const struct scheduler *scheduler,
 void scheduler_count_memory(struct scheduler *scheduler, struct delivery_publisher *publisher,
                             size_t bytes)
 {
-    scheduler_repay(scheduler, publisher, bytes);
+    if (publisher->borrowed_bytes > 0) {
+        bool fits = scheduler_fits(bytes, scheduler_allowance(scheduler, publisher));
+        scheduler_repay(scheduler, publisher, fits ? 0 : bytes);
+    }
     bytes -= MIN(bytes, publisher->borrowed_bytes);
     size_t silent = publisher->responsive ? 0 : bytes;
     scheduler->held_bytes += bytes - publisher->held_bytes;

@@ -1,0 +1,89 @@
+/* Large messages wait for memory (scheduler_loans.c), but no publisher waits for ever. The messages are
+ * larger than a node accepts, so that a few publishers use up all of it. */
+#include "tests/unit/delivery/world.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { CROWD = 60, BYTES = 8 * 1024 * 1024 };
+
+static void publish_large(struct world *world, uint32_t topic_id, uint32_t count)
+{
+    static uint8_t payload[BYTES];
+    world->payload = slice_of(memset(payload, '1', BYTES), BYTES);
+    while (count-- > 0)
+        world_publish(world, topic_id, 1);
+}
+
+static void test_messages_behind_a_failed_one_keep_no_memory_from_others(void **state)
+{
+    struct world *world = *state;
+    world->steady = true;
+    for (uint32_t id = 1; id <= CROWD; id++) {
+        world_publisher_with(world, TOPIC,
+                             &(struct publisher_options){.ordering = ORDERING_STRICT,
+                                                         .max_attempts = 100,
+                                                         .retry_seconds = 60,
+                                                         .retry_seconds_max = 60});
+        world->receivers[id] = RECEIVER_PICKY;
+    }
+    uint32_t topic_id = world_topic(world);
+    uint32_t healthy = world_publisher(world, topic_id, 1, 1);
+    world_publish(world, TOPIC, 6);
+    publish_large(world, TOPIC, 2); /* The first one fails. */
+    world_run_for(world, 5000);
+    publish_large(world, topic_id, 1);
+    world_run_for(world, 5000);
+    assert_int_equal(world_sends(world, healthy), 1);
+    for (uint32_t id = 1; id <= CROWD; id++) {
+        assert_int_equal(world->seen[id][7].sends, 1);
+        world->receivers[id] = RECEIVER_GOOD;
+    }
+    world_run_for(world, 120 * 1000);
+    for (uint32_t id = 1; id <= CROWD; id++)
+        assert_int_equal(world->seen[id][8].delivered, 1);
+}
+
+static uint32_t least_sends(const struct world *world)
+{
+    uint32_t least = UINT32_MAX;
+    for (uint32_t id = 1; id <= CROWD; id++)
+        least = world_sends(world, id) < least ? world_sends(world, id) : least;
+    return least;
+}
+
+/* A quarter of the crowd has never had an answer. */
+static void test_busy_publishers_let_the_others_have_their_turn(void **state)
+{
+    enum { MESSAGES = 16 };
+    struct world *world = *state;
+    world->steady = true;
+    for (uint32_t id = 1; id <= CROWD; id++) {
+        world_publisher(world, TOPIC, 1, 1);
+        if (id == CROWD * 3 / 4) {
+            world_publish(world, TOPIC, 1);
+            world_settle(world);
+        }
+    }
+    publish_large(world, TOPIC, MESSAGES);
+    uint32_t before = world->sends;
+    while (least_sends(world) < 2) {
+        world_run(world);
+        world_apply(world);
+        world_run(world);
+        world_finish_all(world);
+        world_wait(world, 1);
+        assert_in_range(world->sends - before, 0, 8 * CROWD);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_TEST(test_messages_behind_a_failed_one_keep_no_memory_from_others, 1),
+        WORLD_TEST(test_busy_publishers_let_the_others_have_their_turn, 2),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
