@@ -89,7 +89,8 @@ def call(customer, method, path, body):
 def harmless(example):
     """Keeps an example of a publisher from sending anything."""
     is_publisher = isinstance(example, dict) and str(example.get("target")).startswith("http")
-    return {**example, "target": "http://127.0.0.1:9/", "active": False} if is_publisher else example
+    paused = {"target": "http://127.0.0.1:9/", "active": False}
+    return {**example, **paused} if is_publisher else example
 
 
 def requests_of(operation):
@@ -184,7 +185,8 @@ def test_a_publisher_comes_and_goes_with_of_customer(node, new_receiver):
     customer = prepare(node, new_receiver(fail(422)), VENDORS[:1])
     assert customer.post("/api/messages/2/discard", {"publisher": 1}).status == 200
     assert [each["state"] == "discarded" for each in node.message(2)["deliveries"]] == [True, False]
-    assert patch(node, 1, of_customer="no").status == patch(node, 2, of_customer="yes").status == 200
+    assert patch(node, 1, of_customer="no").status == 200
+    assert patch(node, 2, of_customer="yes").status == 200
     assert patch(customer, 1, description="mine").status == 404
     assert patch(customer, 2, description="mine").status == 200
     assert [each["id"] for each in customer.get("/api/publishers").json()["data"]] == [2]

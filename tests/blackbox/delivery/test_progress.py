@@ -74,9 +74,8 @@ def test_a_replayed_dead_letter_blocks_only_until_it_expires(node, new_receiver)
     receiver = new_receiver(lambda request: Reply(422 if b"bad" in request.body else 200))
     wait_level(node)
     node.topic()
-    node.publisher(
-        receiver.url, ordering="strict", expire_after_seconds=2, seconds_retry=1, retry_max_seconds=1
-    )
+    quickly = {"seconds_retry": 1, "retry_max_seconds": 1}
+    node.publisher(receiver.url, ordering="strict", expire_after_seconds=2, **quickly)
     node.publish("bad")
     wait_until(lambda: node.publisher_state(1)["dead"] == 1, "it has expired")
     assert wait_done(node, start_replay(node, state="dead"))["dead"] == 1

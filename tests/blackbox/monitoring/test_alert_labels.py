@@ -125,7 +125,7 @@ def token_expired(node, use):
     assert node.stop() == 0
     clock.set("+11d")
     node.start()
-    wait_until(lambda: node.get("/api/topics", headers=bearer(secret)).status == 401, "it is refused")
+    wait_until(lambda: node.get("/api/topics", headers=bearer(secret)).status == 401, "a refusal")
     return [node]
 
 

@@ -1,5 +1,5 @@
-"""A host that a publisher has reached through a search domain never leads to the public host of that
-name, whichever node delivers."""
+"""A host that a publisher has reached through a search domain never leads to the public host of
+that name, whichever node delivers."""
 
 import pytest
 
