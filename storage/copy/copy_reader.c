@@ -56,7 +56,7 @@ static int take_record(struct copy_reader *reader, enum database database, struc
 {
     struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     struct state_hash term = state_hash_term((uint8_t)database, key, content);
-    if (get_u64(content.data + content.length) != term.low)
+    if (get_u64(value.data + content.length) != term.low)
         return error_set(error, ERR_CORRUPT,
                          "the checksum of a record of database %s does not match",
                          database_name(database));

@@ -80,7 +80,7 @@ static bool verify(struct transaction *transaction, enum database database, stru
     bool has_check = value.mv_size >= RECORD_CHECK_SIZE;
     *ret_content = slice_of(value.mv_data, has_check ? value.mv_size - RECORD_CHECK_SIZE : 0);
     *ret_term = state_hash_term((uint8_t)database, key, *ret_content);
-    if (has_check && get_u64(ret_content->data + ret_content->length) == ret_term->low)
+    if (has_check && get_u64((const uint8_t *)value.mv_data + ret_content->length) == ret_term->low)
         return true;
     struct error found = {0};
     checksum_error(&found, database, key);

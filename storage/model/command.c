@@ -48,8 +48,9 @@ static int take_window(struct command *command)
 {
     if (command->body.length < sizeof command->window_ms)
         return ERR_CORRUPT;
-    command->body.length -= sizeof command->window_ms;
-    command->window_ms = get_u32(command->body.data + command->body.length);
+    size_t rest = command->body.length - sizeof command->window_ms;
+    command->window_ms = get_u32(command->body.data + rest);
+    command->body.length = rest;
     return command->window_ms == 0 || command->window_ms > IDEMPOTENCY_KEPT_MS ? ERR_CORRUPT : 0;
 }
 

@@ -13,8 +13,9 @@ uint8_t target_next_byte(struct slice *text, bool *ret_escaped)
     *ret_escaped = escaped >= 0;
     if (escaped >= 0)
         return (uint8_t)escaped;
+    uint8_t byte = text->data[0];
     *text = slice_of(text->data + 1, text->length - 1);
-    return text->data[-1];
+    return byte;
 }
 
 /* Returns the last five digits of a port, which was validated before. */

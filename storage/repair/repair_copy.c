@@ -31,10 +31,11 @@ struct salvage {
 };
 
 /* The checksum follows the content. */
-static bool is_sound(enum database database, struct slice key, struct slice content)
+static bool is_sound(enum database database, struct slice key, struct slice value)
 {
+    struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     return state_hash_term((uint8_t)database, key, content).low ==
-           get_u64(content.data + content.length);
+           get_u64(value.data + content.length);
 }
 
 /* Looks for the one bit that keeps a record from matching its checksum. */
@@ -45,10 +46,11 @@ static bool correct(struct salvage *salvage, struct slice key, struct slice valu
     encoder_bytes(bytes, key);
     encoder_bytes(bytes, value);
     key.data = bytes->data;
+    value.data = bytes->data + key.length;
     struct slice content = slice_of(bytes->data + key.length, value.length - RECORD_CHECK_SIZE);
     for (size_t bit = 0; bit < bytes->length * 8; bit++) {
         bytes->data[bit / 8] ^= (uint8_t)(1u << bit % 8);
-        if (is_sound(salvage->database, key, content)) {
+        if (is_sound(salvage->database, key, value)) {
             struct corrected *one = arena_take(&salvage->arena, sizeof *one + content.length);
             *one = (struct corrected){salvage->corrected, salvage->database, key_of_slice(key),
                                       slice_of(one + 1, content.length)};
@@ -110,7 +112,7 @@ static int on_record(void *context, struct slice key, struct slice value, bool f
         return 0;
     struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     salvage->missing -= salvage->missing > 0;
-    if (is_sound(salvage->database, key, content))
+    if (is_sound(salvage->database, key, value))
         return key_is_after(key, key_slice(&salvage->last))
                    ? append(salvage, key, content)
                    : put_out_of_order(salvage, key, content, found);
@@ -190,7 +192,7 @@ static int on_record_in_place(void *context, struct slice key, struct slice valu
         return ERR_CORRUPT;
     struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     salvage->missing -= salvage->missing > 0;
-    if (!is_sound(salvage->database, key, content)) {
+    if (!is_sound(salvage->database, key, value)) {
         if (content.length > CORRECTED_BYTES_MAX || !correct(salvage, key, value) ||
             !slice_equal(key, key_slice(&salvage->corrected->key)))
             return ERR_CORRUPT;

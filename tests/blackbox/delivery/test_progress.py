@@ -49,6 +49,20 @@ def test_a_thousand_silent_targets_leave_memory_for_a_healthy_one(node, receiver
         node.kill()
 
 
+@pytest.mark.solo
+@pytest.mark.release_only("the sanitizer is too slow for so many")
+def test_silent_targets_share_a_new_message_with_a_healthy_one(node, receiver):
+    node.topic()
+    with socket.create_server(("127.0.0.1", 0), backlog=4096) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        for number in range(1000):
+            target = receiver.url if number == 500 else f"{url}/{number}"
+            node.publisher(target, seconds_timeout=3600)
+        node.publish("x" * 1_000_000)
+        node.wait_backlog(501)
+        node.kill()
+
+
 def test_a_replay_of_one_key_finds_its_scheduled_messages_too(node, receiver):
     """The index knows ids, and a scheduled message has an earlier id than its place."""
     wait_level(node)

@@ -147,7 +147,7 @@ static void test_arena_keeps_everything(void **state)
         assert_int_equal(kept[i].length, i + 1);
         for (unsigned k = 0; k <= i; k++)
             assert_int_equal(kept[i].data[k], 'a' + i % 26);
-        assert_int_equal(kept[i].data[i + 1], 0);
+        assert_int_equal(strlen((const char *)kept[i].data), i + 1);
     }
     assert_null(arena_try(&arena, SIZE_MAX - 8));
     arena_close(&arena);
