@@ -8,7 +8,7 @@ from backlog import FastReceiver, add_publisher, add_topic, drain, fill
 from nodes import Node
 
 AT_ONCE = 1000
-STRICT_MESSAGES = 2000
+STRICT_MESSAGES = 5000
 PAYLOAD = '"' + "x" * 198 + '"'
 
 
@@ -95,7 +95,11 @@ def times_in_order(arguments: argparse.Namespace, binary: Path) -> tuple[float, 
         add_topic(node, "events")
         strict = add_publisher(node, "events", receiver.url(), ordering="strict")
         fill(node, "events", STRICT_MESSAGES)
-        backlog = drain(node, [strict])[0]
+        began = time.monotonic()
+        node.post(f"/api/publishers/{strict}/resume")
+        while node.get(f"/api/publishers/{strict}")["data"]["backlog"] > 0:
+            time.sleep(0.01)
+        backlog = time.monotonic() - began
         slower = replay(strict, {}) / backlog
         add_topic(node, "prices")
         keyed = add_publisher(node, "prices", receiver.url(), batch="array")
