@@ -51,6 +51,7 @@ def clock(tmp_path):
     return Clock(tmp_path, "+0d")
 
 
+@pytest.mark.release_only("two libraries that want to be the first")
 def test_only_a_long_lived_token_is_announced_and_only_in_its_last_week(new_node, clock, receiver):
     node = guard(new_node(prefix=clock.prefix))
     node.topic()
@@ -73,6 +74,7 @@ def test_only_a_long_lived_token_is_announced_and_only_in_its_last_week(new_node
     assert {each.get("token") for each in notices(receiver)} - {None} == {"shop"}
 
 
+@pytest.mark.release_only("two libraries that want to be the first")
 def test_a_renewal_lengthens_the_life_of_the_new_secret_alone(new_node, clock):
     node = guard(new_node(prefix=clock.prefix))
     old = new_token(node, "shop", "read", expires_at=in_days(10))
@@ -93,6 +95,7 @@ def test_a_renewal_that_cannot_be_right_is_refused(node):
         assert (answer.status, b"expires_at" in answer.body) == (status, True), answer
 
 
+@pytest.mark.release_only("two libraries that want to be the first")
 def test_a_refusal_at_any_member_is_a_problem_until_the_token_is_replaced(new_cluster, clock):
     cluster = new_cluster(make=lambda _number, *flags: Node(*flags, prefix=clock.prefix))
     leader = guard(cluster.wait_leader())
@@ -118,6 +121,7 @@ def test_a_refusal_at_any_member_is_a_problem_until_the_token_is_replaced(new_cl
     cluster.wait_agreement()
 
 
+@pytest.mark.release_only("two libraries that want to be the first")
 def test_an_old_secret_of_a_renewed_token_does_not_hide_an_expired_one(new_node, clock):
     node = guard(new_node(prefix=clock.prefix))
     node.topic()

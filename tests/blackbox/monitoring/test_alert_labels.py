@@ -142,6 +142,7 @@ def test_each_selected_value_has_a_cause():
     assert {value for _, _, value in selected()} == set(CAUSES)
 
 
+@pytest.mark.release_only("one cause moves the clock, with a library that wants to be the first")
 @pytest.mark.parametrize("metric, label, value", selected())
 def test_a_node_exports_what_an_alert_selects(new_node, request, metric, label, value):
     node = new_node("--max-idempotency-keys=1")
