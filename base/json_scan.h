@@ -50,6 +50,9 @@ struct json_scan json_scan_of(struct slice text);
  * Positions count from there, too. */
 struct json_scan json_scan_foreign(struct slice text);
 
+/* Returns the kind of the valid value that begins with this byte. */
+enum json_kind json_kind_of(uint8_t first);
+
 /* Takes one whole value of any kind. */
 bool json_scan_value(struct json_scan *scan, struct json_value *ret_value);
 /* Steps into a list or an object; a failure when something else is there. */

@@ -5,8 +5,8 @@
 
 #include "base/bounds.h"
 #include "base/error.h"
+#include "base/json_lookup.h"
 #include "base/json_number.h"
-#include "base/json_pointer.h"
 #include "base/json_scan.h"
 #include "base/json_write.h"
 
@@ -92,6 +92,64 @@ static bool is_beyond_jansson(const json_error_t *error)
            strstr(error->text, "overflow") != NULL;
 }
 
+/* ---- Pointers to jansson's values, and beside them ---- */
+
+enum { POINTERS_MAX = 48, POINTER_DEPTH = 6 };
+
+struct pointers {
+    struct json_token tokens[POINTERS_MAX][POINTER_DEPTH];
+    struct json_lookup lookups[POINTERS_MAX];
+    json_t *expected[POINTERS_MAX]; /* NULL: there is no such value. */
+    uint32_t count;
+};
+
+static void add_pointers(struct pointers *all, struct json_token *path, uint32_t depth,
+                         json_t *value)
+{
+    static const char *const indexes[] = {"0", "1", "2"};
+    if (all->count == POINTERS_MAX)
+        return;
+    uint32_t number = all->count++;
+    memcpy(all->tokens[number], path, depth * sizeof *path);
+    all->lookups[number] = (struct json_lookup){all->tokens[number], depth, number};
+    all->expected[number] = value;
+    if (depth == POINTER_DEPTH || value == NULL)
+        return;
+    for (uint32_t i = 0; i < (json_is_array(value) ? 3 : 1); i++) {
+        path[depth] = (struct json_token){slice_text(indexes[i]), i};
+        add_pointers(all, path, depth + 1,
+                     json_is_array(value) ? json_array_get(value, i)
+                                          : json_object_get(value, indexes[i]));
+    }
+    for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at)) {
+        path[depth] =
+            (struct json_token){slice_text(json_object_iter_key(at)), JSON_POINTER_NO_INDEX};
+        add_pointers(all, path, depth + 1, json_object_iter_value(at));
+    }
+}
+
+static void compare_pointers(struct slice text, json_t *other)
+{
+    struct pointers all = {};
+    struct json_token path[POINTER_DEPTH] = {};
+    struct slice values[POINTERS_MAX];
+    add_pointers(&all, path, 0, other);
+    FUZZ_CHECK(json_lookups_run(json_lookups_sort(all.lookups, all.count), text, values));
+    for (const struct json_lookup *each = all.lookups; each < all.lookups + all.count; each++) {
+        struct slice value = values[each->number];
+        struct json_value single;
+        bool is_found = json_pointer_find(text, each->tokens, each->depth, &single);
+        FUZZ_CHECK(is_found == (all.expected[each->number] != NULL) &&
+                   is_found == (value.length > 0));
+        if (!is_found)
+            continue;
+        json_t *read = json_loadb((const char *)value.data, value.length,
+                                  JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        FUZZ_CHECK(slice_equal(single.span, value) && json_equal(read, all.expected[each->number]));
+        json_decref(read);
+    }
+}
+
 static void compare(struct slice text, bool accepted)
 {
     json_error_t error;
@@ -105,6 +163,8 @@ static void compare(struct slice text, bool accepted)
                     strstr(scan.failure, "deep") != NULL;
     if (other != NULL && !ends_early && !too_deep)
         FUZZ_CHECK(accepted);
+    if (other != NULL && accepted)
+        compare_pointers(text, other);
     if (other == NULL && accepted)
         FUZZ_CHECK(is_beyond_jansson(&error));
     json_decref(other);
