@@ -121,6 +121,21 @@ static void test_only_durable_payloads_are_let_go(void **state)
     tail_close(&tail);
 }
 
+static void test_few_payloads_stay_that_nobody_needs(void **)
+{
+    struct tail tail;
+    tail_init(&tail, 0, 0, 16000);
+    for (uint64_t index = 1; index <= 10; index++) {
+        struct entry entry = make_entry(index, 1, 400);
+        tail_append(&tail, &entry);
+    }
+    tail_trim(&tail, 4);
+    assert_true(tail_find(&tail, 4) == NULL && tail_find(&tail, 5) != NULL);
+    tail_trim(&tail, 10);
+    assert_true(tail.bytes <= 1000 && tail_find(&tail, 10) != NULL);
+    tail_close(&tail);
+}
+
 static struct position place(uint64_t segment, uint64_t term)
 {
     return (struct position){.segment = segment, .term = term, .type = ENTRY_COMMAND};
@@ -191,6 +206,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_tail_equals_its_model),
         cmocka_unit_test(test_only_durable_payloads_are_let_go),
+        cmocka_unit_test(test_few_payloads_stay_that_nobody_needs),
         cmocka_unit_test(test_a_margin_stays_behind_the_durable_index),
         cmocka_unit_test(test_a_base_that_was_cut_never_becomes_the_first),
     };
