@@ -21,12 +21,13 @@ from typing import NamedTuple
 import jetstream
 from backlog import PAYLOAD_BYTES, TOOLS, FastReceiver, add_publisher, add_topic, build
 from compare import format_ratio
+from job_filters import bench_filters
 from job_latency import bench_latency
 from job_writes import BATCH, add_keys, bench_writes, keys_flag, programs
 from large import memory_group, restart
 from nodes import MEMBERS, TOPIC, Cluster, Node, free_port
 
-PARTS = ("rates", "jetstream", "keys", "writes", "latency", "expiry")
+PARTS = ("rates", "jetstream", "keys", "writes", "latency", "expiry", "filters")
 USUAL_KEYS = 1_000_000
 CONNECTIONS = 256
 IN_FLIGHT = 1024
@@ -47,16 +48,22 @@ class Load(NamedTuple):
     extras: int  # As in job.lua.
     topic: str = TOPIC
     searched: bool = False
+    at_leader: bool = False  # Otherwise the clients use all nodes.
 
 
-WHOLE_JOB = Load("and delivered, signed: **the whole job**", 2, DELIVERED_TOPIC)
+DEFAULT_JOB = Load("and delivered, signed: **the whole job**", 2, "default")
+WHOLE_JOB = Load(f"the same with `max_in_flight` {IN_FLIGHT:,}", 2, DELIVERED_TOPIC)
+# JetStream's clients use its leader, and its consumer reads many messages at once.
+BATCHED_JOB = Load("clients at the leader, and `batch`", 2, "batched", at_leader=True)
 FILTERED = Load("the same with five publishers, whose filters each take half", 3, "filtered")
 LOADS = (
-    Load("bare messages to the leader", 0),
+    Load("bare messages to the leader", 0, at_leader=True),
     Load("through any node, with a key and two attributes", 1),
     Load("and an `Idempotency-Key`", 2),
+    DEFAULT_JOB,
     WHOLE_JOB,
     Load("and searched; p99 is the search's", 2, DELIVERED_TOPIC, searched=True),
+    BATCHED_JOB,
 )
 
 
@@ -114,7 +121,7 @@ def settle(cluster: Cluster, unindexed: int = 0) -> None:
 def measure(cluster: Cluster, load: Load, unindexed: int = 0) -> Figures:
     settle(cluster, unindexed)
     leader = cluster.leader = cluster.find_leader()
-    nodes = cluster.nodes if load.extras else [leader]
+    nodes = [leader] if load.at_leader else cluster.nodes
     cpu, loop = cluster.cpu_seconds(), leader.loop_seconds()
     runs = [start_wrk(node, CONNECTIONS // len(nodes), load) for node in nodes]
     search_ms = search_p99_ms(leader, runs[0]) if load.searched else None
@@ -157,9 +164,15 @@ def prepared(
         contextlib.closing(Cluster(binary, arguments.data_dir, flags, count)) as cluster,
         contextlib.closing(FastReceiver(cluster.leader.place)) as receiver,
     ):
-        add_topic(cluster.leader, DELIVERED_TOPIC)
-        options = {"active": True, "secret": SECRET, "max_in_flight": IN_FLIGHT}
-        add_publisher(cluster.leader, DELIVERED_TOPIC, receiver.url(), **options)
+        signed = {"active": True, "secret": SECRET}
+        options = {**signed, "max_in_flight": IN_FLIGHT}
+        for load, chosen in (
+            (DEFAULT_JOB, signed),
+            (WHOLE_JOB, options),
+            (BATCHED_JOB, {**signed, "batch": "array"}),
+        ):
+            add_topic(cluster.leader, load.topic)
+            add_publisher(cluster.leader, load.topic, receiver.url(), **chosen)
         add_topic(cluster.leader, FILTERED.topic)
         for first in range(5):
             half = {"attributes": {"type": [f"e{first + each}" for each in range(5)]}}
@@ -184,9 +197,11 @@ def bench_rates(arguments: argparse.Namespace) -> None:
             stack.enter_context(prepared(arguments, binary, arguments.keys))
             for binary in programs(arguments)
         ]
-        for load in LOADS:
+        for load in [LOADS[row - 1] for row in arguments.job_row or ()] or LOADS:
             sides = [partial(measure, cluster, load) for cluster in clusters]
             print_row(load.name, take_turns(arguments.seconds, sides))
+        heaps = [f"{cluster.leader.anonymous_mib():.0f} MiB" for cluster in clusters]
+        print(f"\nThe leader's heap is {' against '.join(heaps)}.")
 
 
 def measure_jetstream(parent: str | None, synced: bool) -> Figures:
@@ -213,7 +228,8 @@ def bench_jetstream(arguments: argparse.Namespace) -> None:
         for binary in programs(arguments):
             cluster = stack.enter_context(prepared(arguments, binary, arguments.keys))
             settle(cluster)
-            sides[str(binary)] = partial(measure, cluster, WHOLE_JOB)
+            for load in (BATCHED_JOB, DEFAULT_JOB, WHOLE_JOB):
+                sides[f"{binary}: {load.name}"] = partial(measure, cluster, load)
         found = take_turns(arguments.seconds, list(sides.values()))
     print_head("the whole job", "the first row")
     for title, turns in zip(sides, found, strict=True):
@@ -320,3 +336,5 @@ def bench(arguments: argparse.Namespace) -> None:
         bench_latency(arguments)
     if "expiry" in parts:
         bench_expiry(arguments)
+    if "filters" in parts:
+        bench_filters(arguments)
