@@ -210,6 +210,16 @@ int message_head_decode(struct slice head, struct message *message)
     return rc;
 }
 
+struct message message_copy_head(struct arena *arena, const struct message *message)
+{
+    struct message copy = *message;
+    struct slice *texts[] = {&copy.key,          &copy.traceparent, &copy.origin,
+                             &copy.content_type, &copy.attributes,  &copy.provenance};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        *texts[i] = arena_copy(arena, *texts[i]);
+    return copy;
+}
+
 int message_next(struct slice *records, struct message *message)
 {
     if (records->length == 0)

@@ -10,6 +10,7 @@ import pytest
 
 from manual import blocks
 from node import wait_until
+from puller import metric
 from released_data import VERSIONS
 from steps.upgrade import FOLDER, needs_released, wait_level
 
@@ -156,6 +157,39 @@ def test_deliveries_and_replays_select_what_the_model_does(node, receiver, seed)
         node.wait_backlog(node.publisher(f"{receiver.url}/{number}", filter=wanted)["id"])
         arrived = [each.message_id for each in receiver.arrived() if each.path == f"/hook/{number}"]
         assert sorted(arrived) == selected(wanted, messages), wanted
+
+
+@pytest.mark.parametrize("flags", [[], ["--compress"]], ids=["plain", "compressed"])
+def test_publishers_that_share_large_payloads_each_get_their_own(new_node, receiver, seed, flags):
+    node = new_node(*flags)
+    wait_level(node)
+    topic = node.topic()["name"]
+    filters, messages = {}, {}
+    while len(filters) < 24:
+        wanted = random_filter(seed)
+        answer = node.post("/api/publishers", {
+            "topic": topic, "filter": wanted,
+            "target": f"{receiver.url}/{len(filters) + 1}", "active": len(filters) % 2 == 0,
+            "ordering": seed.choice(["none", "key"]),
+        }, quiet=True)  # fmt: skip
+        if answer.status == 201:
+            filters[answer.json()["data"]["id"]] = wanted
+    for _ in range(40):
+        attributes = {name: seed.choice(TEXTS) for name in "ab" if seed.random() < 0.8}
+        members = [(name, random_value(seed, 2)) for name in "ab"]
+        members += [(name, "x" * seed.choice([1, 300, 4000, 40_000])) for name in "yz"]
+        payload = dict(seed.sample(members, len(members)))
+        body = dict(topic=topic, payload=payload, attributes=attributes, key=seed.choice("kl"))
+        messages[node.post("/api/messages", body).json()["id"]] = attributes, payload
+    if flags:
+        wait_until(lambda: metric(node, "compression_saved_bytes"), "it has compressed some")
+    for number in filters:
+        assert node.post(f"/api/publishers/{number}/resume").status == 200
+    for number, wanted in filters.items():
+        node.wait_backlog(number)
+        arrived = [each for each in receiver.arrived() if each.path == f"/hook/{number}"]
+        assert sorted(each.message_id for each in arrived) == selected(wanted, messages), wanted
+        assert all(json.loads(each.body) == messages[each.message_id][1] for each in arrived)
 
 
 @needs_released

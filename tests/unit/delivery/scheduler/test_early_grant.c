@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -195,6 +196,53 @@ static void test_grants_follow_their_messages_immediately(void **state)
     scheduler_free(scheduler);
 }
 
+static void port_count_open(void *context, struct slice command, uint64_t)
+{
+    struct command proposed;
+    struct command_grant grant;
+    struct arena arena = {};
+    assert_int_equal(command_next(&command, &proposed), 0);
+    if (proposed.type == COMMAND_GRANT && command_grant_decode(proposed.body, &arena, &grant) == 0)
+        *(uint32_t *)context += grant.open_count;
+    arena_close(&arena);
+}
+
+/* The first message is refused, and the second gets its id. Their values lie at different places. */
+static void test_a_filter_takes_no_value_from_a_refused_message(void **)
+{
+    uint32_t opened = 0;
+    char payload[1000];
+    const struct restrictions none = {};
+    const struct delivery_port port = {.context = &opened,
+                                       .accepts = port_is_ready,
+                                       .holds_lease = port_is_ready,
+                                       .propose = port_count_open,
+                                       .read = port_read,
+                                       .clock_us = port_clock_us,
+                                       .wake = port_wake};
+    const struct scheduler_options options = {.sends_max = 4, .restrictions = &none};
+    struct pipeline_view view = view_of_publisher(LAST + 1, LAST);
+    struct message message = {.id = LAST + 1, .topic_id = 1};
+    view.publisher.options.filter = slice_text("{\"payload\":{\"/0\":1}}");
+    struct scheduler *scheduler = scheduler_new(&port, &options);
+    scheduler_add_topic(scheduler, 1, slice_text("t"), LAST);
+    scheduler_add_publisher(scheduler, &view);
+    scheduler_run(scheduler, NOW_MS);
+    message.payload = slice_of(payload, (size_t)snprintf(payload, sizeof payload, "[]%500s", ""));
+    scheduler_grant_early(scheduler, &message, 1, NOW_MS);
+    scheduler_end_early_grant(scheduler);
+    const struct command_result refused = {.code = ERR_STALE};
+    scheduler_proposal_applied(scheduler, UINT64_C(1) << 32 | (uint64_t)PIPELINE_GRANT << 28,
+                               &refused, NOW_MS);
+    scheduler_run(scheduler, NOW_MS);
+    assert_int_equal(opened, 0);
+    message.payload = slice_of(payload, (size_t)snprintf(payload, sizeof payload, "[1]%500s", ""));
+    scheduler_published(scheduler, 1, LAST + 1, &message);
+    scheduler_run(scheduler, NOW_MS + 60 * 1000);
+    assert_int_equal(opened, 1);
+    scheduler_free(scheduler);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_earlier_messages_go_first),
         cmocka_unit_test(test_messages_are_taken_as_applied),
         cmocka_unit_test(test_grants_follow_their_messages_immediately),
+        cmocka_unit_test(test_a_filter_takes_no_value_from_a_refused_message),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

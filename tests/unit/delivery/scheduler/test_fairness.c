@@ -300,7 +300,7 @@ static void test_many_requests_go_out_over_several_turns(void **state)
     world_close(&world);
 }
 
-/* Every publisher with a filter examines each message of a burst. */
+/* Every publisher has a filter that examines the whole of each message of a burst. */
 static void test_payloads_are_filtered_over_several_turns(void **state)
 {
     enum { PUBLISHERS = 40, MESSAGES = 200, BYTES = 5000 };
@@ -313,7 +313,7 @@ static void test_payloads_are_filtered_over_several_turns(void **state)
     uint32_t topic = world_topic(&world);
     const struct publisher_options options = {.max_in_flight =
                                                   500, /* It reads as many messages ahead. */
-                                              .filter = slice_text("{\"payload\":{\"/a\":1}}")};
+                                              .filter = slice_text("{\"payload\":{\"\":1}}")};
     for (int i = 0; i < PUBLISHERS; i++)
         world_publisher_with(&world, topic, &options);
     world_settle(&world);

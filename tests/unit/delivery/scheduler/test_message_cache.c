@@ -39,6 +39,24 @@ static void test_messages_are_found_by_position(void **state)
     assert_int_equal(cache.bytes, 0);
 }
 
+static void test_only_unread_messages_fill_the_cache(void **)
+{
+    struct message_cache cache;
+    struct cached_topic topic = {};
+    struct shared_message *unread;
+    message_cache_init(&cache, BYTES_MAX);
+    for (uint64_t position = 1; position <= 50; position++)
+        add(&cache, &topic, position, 1000);
+    assert_int_equal(message_cache_find(&topic, 20, &unread, 1), 1);
+    unread->unread = 1;
+    message_cache_trim(&cache);
+    assert_true(message_cache_covers(&topic, 20) && !message_cache_covers(&topic, 19));
+    unread->unread = 0;
+    message_cache_trim(&cache);
+    assert_true(message_cache_covers(&topic, 48) && cache.bytes < BYTES_MAX / 10);
+    message_cache_drop(&cache, &topic);
+}
+
 /* The limit counts all topics together; the oldest message of all is evicted. */
 static void test_the_oldest_message_is_evicted(void **state)
 {
@@ -76,6 +94,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_messages_are_found_by_position),
+        cmocka_unit_test(test_only_unread_messages_fill_the_cache),
         cmocka_unit_test(test_the_oldest_message_is_evicted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
