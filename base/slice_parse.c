@@ -36,3 +36,11 @@ bool slice_take_prefix(struct slice *text, const char *prefix)
     *text = slice_of(text->data + length, text->length - length);
     return true;
 }
+
+bool slice_has_part(struct slice text, struct slice part)
+{
+    for (size_t at = 0; part.length > 0 && at + part.length <= text.length; at++)
+        if (slice_equal_ignoring_case(slice_of(text.data + at, part.length), part))
+            return true;
+    return part.length == 0;
+}

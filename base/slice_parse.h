@@ -25,6 +25,9 @@ static inline struct slice slice_after(struct slice text, size_t length)
     return slice_of(text.data + length, text.length - length);
 }
 
+/* Returns whether the text contains the part, ignoring the case of ASCII letters. */
+bool slice_has_part(struct slice text, struct slice part);
+
 /* Returns the text without ASCII white space at either end. */
 struct slice slice_trim(struct slice text);
 

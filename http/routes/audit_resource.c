@@ -115,6 +115,8 @@ static void write_entry(struct json_writer *json, const struct audit_entry *entr
     json_member_text(json, "who", row->who);
     json_member_string(json, "action", audit_action_text(row->action));
     json_member_text(json, "subject", audit_subject(row, subject));
+    json_member_text_or_null(json, "label", entry->label);
+    json_member_text_or_null(json, "topic", entry->topic);
     json_member_text_or_null(json, "request_id", row->request_id);
     write_changed(json, row->changed);
     write_snapshot(json, "before", row->action, &entry->before);
@@ -131,6 +133,11 @@ static void on_list(struct request *request, const struct backend_result *result
         write_entry(&json, &page->entries[i]);
     request_page_end(request, &json, 'a', page->next);
 }
+
+#define ACTION_WORD(name, number, text, ...) " " text
+static const char action_expected[] =
+    "is invalid: a part of one of these is expected:" AUDIT_ACTIONS(ACTION_WORD);
+#undef ACTION_WORD
 
 static bool is_action(struct slice text)
 {
@@ -149,8 +156,7 @@ void audit_list(struct request *request)
     query_string_get(&request->query, "who", &query.who);
     query_string_get(&request->query, "subject", &query.subject);
     if (query_string_get(&request->query, "action", &query.action) && !is_action(query.action))
-        problem_parameter(&problem, "action",
-                          "is invalid: an action such as publisher.pause or pause is expected");
+        problem_parameter(&problem, "action", action_expected);
     query_string_page(&request->query, 'a', UINT64_MAX, &query.before, &query.limit, &problem);
     if (!request_failed(request, &problem))
         backend->audit_list(backend->context, request_wait(request, on_list), request->consistency,

@@ -76,6 +76,7 @@ bool request_page(struct request *request, char kind, struct backend_page *ret_p
     ret_page->after_id = (uint32_t)after;
     ret_page->limit = limit + 1;
     ret_page->reach = request->caller.topics;
+    ret_page->search = slice_of(NULL, 0);
     return !request_failed(request, &problem);
 }
 

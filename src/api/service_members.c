@@ -1,10 +1,10 @@
-/* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded in
- * the log with its author, and then carried out. An addition that names no id is recorded once
- * more when the node has joined, with its id. */
+/* An operator's changes of the cluster: who leads, and who is a member. The audit log is told of
+ * each once it has happened (service_note.c), and then the request is answered. */
 #include "service_internal.h"
 
 #include "base/clock.h"
 #include "base/memory.h"
+#include "storage/model/feature_level.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,7 @@ struct member_change {
     enum command_type type;
     uint32_t node_id; /* The member's id; 0: any member, or not known yet. */
     char address[MEMBER_ADDRESS_SIZE];
-    bool has_joined;
+    bool is_recorded; /* The audit log has the attempt, as below FEATURE_LEVEL_AUDIT_FACTS. */
     struct author author;
     uint32_t repeated; /* The deliveries that a transfer has left in flight. */
     struct arena kept; /* The author's texts. */
@@ -78,11 +78,19 @@ static const char *no_target(const struct member_change *change)
                                 : "cannot be chosen: a transfer needs another voter that is up";
 }
 
+static void on_noted(void *context)
+{
+    answer(context, 0, NULL, NULL);
+}
+
 static void on_handed_over(void *context, int code, uint32_t open)
 {
     struct member_change *change = context;
     change->repeated = open;
-    if (code == ERR_NOT_FOUND)
+    if (code == 0 && !change->is_recorded)
+        service_note_transfer(change->service, &change->author,
+                              cluster_leader_id(change->service->parts.cluster), on_noted, change);
+    else if (code == ERR_NOT_FOUND)
         answer(change, ERR_INVALID, "to", no_target(change));
     /* Not 503: clients would repeat it, and each try holds up publishing. */
     else if (code == ERR_UNAVAILABLE)
@@ -118,9 +126,23 @@ static void refuse_transfer(struct member_change *change, int code)
 
 /* ---- Members ---- */
 
+/* The change stands even if its report was lost. The next leader then reports it. */
+static void on_reported(void *context, uint64_t, int, uint64_t, const struct command_result *)
+{
+    answer(context, 0, NULL, NULL);
+}
+
 static void on_changed(void *context, const struct error *error)
 {
+    struct member_change *change = context;
+    struct service *service = change->service;
     int code = error->code;
+    service->members_changing--;
+    if (code == 0 && change->type == COMMAND_MEMBER_ADD)
+        change->node_id = find_member(service, 0, change->address);
+    if (code == 0 &&
+        service_report_members(service, change->node_id, &change->author, on_reported, change))
+        return;
     if (code == ERR_BUSY || code == ERR_NOT_LEADER)
         code = ERR_UNAVAILABLE;
     else if (code == ERR_VERSION)
@@ -152,52 +174,46 @@ static void remove_leader(struct member_change *change)
 
 /* ---- The operations ---- */
 
-static void on_added(void *context, const struct error *error);
-
-static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index,
-                        const struct command_result *result)
+static void carry_out(struct member_change *change)
 {
-    struct member_change *change = context;
     const struct service_parts *parts = &change->service->parts;
-    (void)ticket;
-    (void)index;
-    (void)result;
-    if (change->has_joined) {
-        answer(change, 0, NULL, NULL); /* It is a member, even if its second entry was lost. */
+    if (change->type == COMMAND_TRANSFER) {
+        int rc = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
+        if (rc != 0)
+            refuse_transfer(change, rc);
         return;
     }
-    if (code == 0 && change->type == COMMAND_TRANSFER)
-        code = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
-    else if (code == 0 && change->type == COMMAND_MEMBER_ADD)
-        code = cluster_add_member(parts->cluster, change->address, on_added, change);
-    else if (code == 0)
-        code = cluster_remove_member(parts->cluster, change->node_id, on_changed, change);
-    if (code != 0 && change->type == COMMAND_TRANSFER)
-        refuse_transfer(change, code);
-    else if (code != 0)
-        answer(change, code, NULL, NULL);
+    int rc = change->type == COMMAND_MEMBER_ADD
+                 ? cluster_add_member(parts->cluster, change->address, on_changed, change)
+                 : cluster_remove_member(parts->cluster, change->node_id, on_changed, change);
+    if (rc == 0)
+        change->service->members_changing++;
+    else
+        refuse(change, rc, NULL, NULL);
 }
 
-/* Records the change and its author in the log. This comes before the change itself, so that
- * none goes unrecorded, and because the log accepts no entries once a transfer has begun. */
-static void record(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
+static void on_recorded(void *context, uint64_t, int code, uint64_t, const struct command_result *)
+{
+    if (code == 0)
+        carry_out(context);
+    else
+        answer(context, code, NULL, NULL);
+}
+
+/* While older members can lead, the outcome cannot be recorded. So the attempt is, beforehand. */
+static void begin(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
 {
     struct proposer *proposer = change->service->parts.proposer;
     const struct command_transfer command = {.from = from, .to = to};
     change->type = type;
+    if (service_next_level(change->service) >= FEATURE_LEVEL_AUDIT_FACTS) {
+        carry_out(change);
+        return;
+    }
+    change->is_recorded = true;
     command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(), &command);
     proposer_sign(proposer, &change->author);
     proposer_end(proposer, on_recorded, change, change->ticket);
-}
-
-static void on_added(void *context, const struct error *error)
-{
-    struct member_change *change = context;
-    change->has_joined = error->code == 0;
-    if (change->has_joined && change->node_id == 0 && service_change_check(change->service) == 0)
-        record(change, COMMAND_MEMBER_ADD, 0, find_member(change->service, 0, change->address));
-    else
-        on_changed(change, error);
 }
 
 void service_transfer(void *context, uint64_t ticket, uint32_t to)
@@ -210,7 +226,7 @@ void service_transfer(void *context, uint64_t ticket, uint32_t to)
     if (rc != 0)
         refuse_transfer(change, rc);
     else
-        record(change, COMMAND_TRANSFER, service->parts.node_id, to);
+        begin(change, COMMAND_TRANSFER, service->parts.node_id, to);
 }
 
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
@@ -225,7 +241,7 @@ void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
     else if (node_id == service->parts.node_id)
         remove_leader(change);
     else
-        record(change, COMMAND_MEMBER_REMOVE, node_id, 0);
+        begin(change, COMMAND_MEMBER_REMOVE, node_id, 0);
 }
 
 void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct slice address)
@@ -242,5 +258,5 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct
     else if (find_member(service, node_id, NULL) != 0)
         refuse(change, ERR_EXISTS, "id", NULL);
     else
-        record(change, COMMAND_MEMBER_ADD, 0, node_id);
+        begin(change, COMMAND_MEMBER_ADD, 0, node_id);
 }

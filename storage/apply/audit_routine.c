@@ -14,5 +14,5 @@ bool audit_row_is_routine(const struct audit_row *row)
     if (row->action == AUDIT_TOKEN_CREATE)
         return token_row_decode(0, row->after, &token) == 0 && token.role == ROLE_SUBSCRIBE &&
                token.expires_ms != 0 && token.expires_ms <= row->time_ms + PORTAL_LINK_MS_MAX;
-    return row->action == AUDIT_TOPIC_EXPIRE;
+    return row->action == AUDIT_TOPIC_EXPIRE || row->action == AUDIT_CLUSTER_BACKUP;
 }

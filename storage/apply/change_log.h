@@ -30,6 +30,10 @@ int change_add_history(struct store *store, struct history_row row, struct error
 /* Adds messages that retention has removed to the topic's audit row of today. */
 int change_add_expired(struct store *store, struct topic_state *topic, uint32_t count,
                        struct error *error);
+/* Adds the audit row of a member that was added or removed. Without a name, the author is the
+ * system. */
+int change_add_member(struct store *store, enum audit_action action, uint32_t node_id,
+                      const struct author *author, struct error *error);
 
 /* ---- change_snapshot.c ---- */
 

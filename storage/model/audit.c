@@ -25,10 +25,7 @@ const char *audit_action_text(enum audit_action action)
 
 bool audit_action_is(enum audit_action action, struct slice text)
 {
-    struct slice verb = slice_text(actions[action].text);
-    struct slice noun = slice_take_until(&verb, '.');
-    return slice_is(text, actions[action].text) || slice_equal(text, noun) ||
-           slice_equal(text, verb);
+    return slice_has_part(slice_text(actions[action].text), text);
 }
 
 enum audit_kind audit_kind_of(enum audit_action action)
@@ -63,8 +60,10 @@ static void audit_row_serialize(struct serializer *s, struct audit_row *row)
     serialize_string(s, &row->request_id);
     serialize_string(s, &row->before);
     serialize_string(s, &row->after);
-    if (serialize_has_more(s, row->changed.length > 0))
+    if (serialize_has_more(s, row->changed.length > 0 || row->topic.length > 0))
         serialize_string(s, &row->changed);
+    if (serialize_has_more(s, row->topic.length > 0))
+        serialize_string(s, &row->topic);
 }
 DEFINE_ENCODER(audit_row_encode, struct audit_row, audit_row_serialize)
 DEFINE_DECODER(audit_row_decode, struct audit_row, audit_row_serialize)

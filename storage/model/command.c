@@ -21,7 +21,7 @@ static uint16_t flags_known(uint8_t type)
     if (type == COMMAND_REPLAY_START)
         return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_SIGNED;
     enum audit_action action;
-    return audit_action_of(type, &action) ? COMMAND_SIGNED : 0;
+    return type == COMMAND_MEMBERS || audit_action_of(type, &action) ? COMMAND_SIGNED : 0;
 }
 
 /* Splits a flag's field off the front of the body. */

@@ -38,7 +38,7 @@ static const struct flag flags[] = {
      .kind = FLAG_TEXT,
      .value = "NAME",
      .place = PLACE_QUERY,
-     .help = "only changes by this token, by anonymous or by system"},
+     .help = "only changes by tokens with this in their name, by anonymous or by system"},
     {.name = "action",
      .kind = FLAG_TEXT,
      .value = "ACTION",
@@ -48,7 +48,8 @@ static const struct flag flags[] = {
      .kind = FLAG_TEXT,
      .value = "SUBJECT",
      .place = PLACE_QUERY,
-     .help = "only changes to this subject, such as publisher/7, topic/orders or a name"},
+     .help = "only changes to publisher/7 or topic/orders, or to whatever has this in its name or "
+             "its topic's"},
     {.include = list_flags},
     {.name = NULL},
 };

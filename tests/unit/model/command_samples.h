@@ -48,6 +48,8 @@ enum sample {
     SAMPLE_CANCEL,
     SAMPLE_ERASE,
     SAMPLE_TOKEN_ROTATE,
+    SAMPLE_MEMBERS,
+    SAMPLE_BACKUP,
     SAMPLES
 };
 

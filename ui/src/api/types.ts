@@ -19,7 +19,7 @@ export interface paths {
         put?: never;
         /**
          * Publish a message
-         * @description Stores one message for all publishers of its topic. To retry safely after a 504 or a lost response, send an `Idempotency-Key`.
+         * @description Stores one message, which all publishers of its topic then send. To retry safely after a 504 or a lost response, send an `Idempotency-Key`.
          */
         post: operations["publishMessage"];
         delete?: never;
@@ -3160,6 +3160,8 @@ export interface components {
              * @description When it was created.
              */
             created_at: string;
+            /** @description Only in a list, and only if nobody might get in without this token. It then cannot be revoked, or rotated with an overlap below an hour. */
+            last_admin?: boolean;
         };
         TokenMade: {
             /** @description The token's unique name. */
@@ -3213,6 +3215,10 @@ export interface components {
             action: string;
             /** @description What was changed, such as `publisher/7`. */
             subject: string;
+            /** @description A publisher's name at the time, or else its target's host. */
+            label: string | null;
+            /** @description The subject's topic, if it is known. */
+            topic: string | null;
             /** @description The `x-request-id` of the request that made the change. */
             request_id: string | null;
             /** @description The changed options of a topic or publisher, including its secrets. It is null for other changes, and in entries from before version 2.0.0. */
@@ -6605,6 +6611,11 @@ export interface operations {
                  * @example true
                  */
                 incomplete?: boolean;
+                /**
+                 * @description true: only check that a backup could begin.
+                 * @example false
+                 */
+                dry_run?: boolean;
             };
             header?: never;
             path?: never;
@@ -6623,6 +6634,13 @@ export interface operations {
                     "application/octet-stream": unknown;
                 };
             };
+            /** @description With `dry_run`: a backup could begin. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             /** @description This node is already streaming two backups. */
@@ -6640,6 +6658,11 @@ export interface operations {
     listTokens: {
         parameters: {
             query?: {
+                /**
+                 * @description A role, or a part of the token's name or topics, in any case.
+                 * @example admin
+                 */
+                q?: string;
                 /** @description Maximum number of entries in a page. */
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
@@ -6788,7 +6811,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The token is defined in a node's tokens file, or has expired and lacks `expires_at`. Or `expires_at` is given for a token that never expires. */
+            /** @description The token is defined in a node's tokens file, or has expired and lacks `expires_at`. Or `expires_at` is given for a token that never expires, or the last admin's overlap is below an hour. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -6802,17 +6825,17 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description The name of a token, `anonymous` or `system`.
+                 * @description A part of the author's name, in any case.
                  * @example anonymous
                  */
                 who?: string;
                 /**
-                 * @description The kind of change, such as `publisher.pause`, or one of its two parts.
+                 * @description The kind of change, such as `publisher.pause`, or a part of it.
                  * @example topic.create
                  */
                 action?: string;
                 /**
-                 * @description What was changed, such as `publisher/7` or `topic/orders`, or the name of a topic, publisher or token.
+                 * @description Exactly `publisher/7` or `topic/orders`, or a part of the subject's name, `label` or `topic`, in any case.
                  * @example topic/orders
                  */
                 subject?: string;

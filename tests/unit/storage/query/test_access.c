@@ -388,6 +388,28 @@ static void test_replays_and_transfers(void **state)
     scene_end(&scene);
 }
 
+static void report_members(struct scene *scene, struct command_members report, const char *who)
+{
+    command_members_encode(&scene->entry, 1300, &report);
+    assert_int_equal(change(scene, who).code, 0);
+}
+
+static void test_each_difference_of_the_members_gets_one_row(void **)
+{
+    struct scene scene;
+    scene_begin_with_a_message(&scene);
+    report_members(&scene, (struct command_members){{2, {1, 2}}, 0}, "boss");
+    report_members(&scene, (struct command_members){{3, {1, 2, 3}}, 3}, "boss");
+    uint64_t id = newest(&scene, "boss", "cluster.add", "node/3")->id;
+    /* A new leader reports the same again. */
+    report_members(&scene, (struct command_members){{3, {1, 2, 3}}, 3}, "other");
+    assert_int_equal(newest(&scene, "boss", "cluster.add", "node/3")->id, id);
+    /* The author has only removed node 2. */
+    report_members(&scene, (struct command_members){{3, {1, 3, 4}}, 2}, "boss");
+    assert_int_equal(newest(&scene, "system", "cluster.add", "node/4")->id, id + 2);
+    scene_end(&scene);
+}
+
 /* ---- Lists ---- */
 
 static void test_lists_are_filtered_and_paged(void **state)
@@ -535,6 +557,7 @@ int main(void)
         cmocka_unit_test(test_publishers_without_their_secrets),
         cmocka_unit_test(test_decisions_tell_states),
         cmocka_unit_test(test_replays_and_transfers),
+        cmocka_unit_test(test_each_difference_of_the_members_gets_one_row),
         cmocka_unit_test(test_lists_are_filtered_and_paged),
         cmocka_unit_test(test_reach),
         cmocka_unit_test(test_old_rows_go),
