@@ -4,7 +4,6 @@ import { ask } from '../api/request.ts'
 import type { Cluster, Member } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { Copy } from '../parts/action.tsx'
-import { Dialog } from '../parts/dialog.tsx'
 import { Field, faultOf, TextField } from '../parts/field.tsx'
 import { counted } from '../words/number.ts'
 import { withoutIt } from '../words/members.ts'
@@ -20,12 +19,14 @@ export function Transfer(props: Props) {
     const others = props.cluster.members.filter(
         (member) => member.state === 'follower' && member.role === 'voter',
     )
-    const [to, setTo] = useState(others[0]?.id ?? 0)
+    const [chosen, setTo] = useState(others[0]?.id)
+    const to = others.find((member) => member.id === chosen)?.id
     return (
         <ActionDialog
             title="Transfer leadership?"
             onClose={props.onClose}
-            button={`Transfer to node ${to}`}
+            button={to === undefined ? 'Transfer' : `Transfer to node ${to}`}
+            disabled={to === undefined}
             action={async () => {
                 await ask('api/cluster/transfer', { method: 'POST', body: { to } })
                 props.onDone()
@@ -53,6 +54,11 @@ export function Transfer(props: Props) {
                     </label>
                 ))}
             </fieldset>
+            {to !== undefined || chosen === undefined || chosen === props.cluster.leader ? null : (
+                <p class="notice" role="status">
+                    Node {chosen} cannot take over now.
+                </p>
+            )}
         </ActionDialog>
     )
 }
@@ -149,7 +155,17 @@ export function Add(props: Props) {
 
 export function Backup(props: { node: number; onClose: () => void }) {
     return (
-        <Dialog title="Download a backup?" onClose={props.onClose}>
+        <ActionDialog
+            title="Download a backup?"
+            onClose={props.onClose}
+            button="Download"
+            action={async () => {
+                // A backup may not fit in memory, so the browser fetches it, and the page cannot see a refusal.
+                await ask('api/backup', { query: { dry_run: true } })
+                Object.assign(document.createElement('a'), { href: 'api/backup', download: '' }).click()
+                props.onClose()
+            }}
+        >
             <p>
                 The backup is one file with everything that node {props.node} holds: topics, publishers, messages,
                 tokens. Publishing and delivery continue during the backup.
@@ -159,14 +175,6 @@ export function Backup(props: { node: number; onClose: () => void }) {
                 targets. To verify the download, run <code>postoffice check FILE</code>. If you ever need
                 the backup, run <code>postoffice restore FILE</code> to create a new cluster from it.
             </p>
-            <div class="actions">
-                <button type="button" onClick={props.onClose}>
-                    Cancel
-                </button>
-                <a class="button main" href="api/backup" download onClick={props.onClose}>
-                    Download
-                </a>
-            </div>
-        </Dialog>
+        </ActionDialog>
     )
 }

@@ -2,12 +2,14 @@
 import { useState } from 'preact/hooks'
 import { queryText } from '../api/request.ts'
 import type { AuditEntry, Page } from '../api/schema.ts'
+import { FilterField } from '../parts/filter-field.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { go, here } from '../state/route.ts'
-import { auditChanges, auditSubject } from '../words/difference.ts'
+import { here } from '../state/route.ts'
+import { auditChanges, auditSubject, inWords } from '../words/difference.ts'
 import { topicPage } from '../words/target.ts'
+import { publisherOptions, topicOptions } from './options.ts'
 
 const limit = 50
 
@@ -24,8 +26,11 @@ function subjectLink(subject: string): string | undefined {
 function Entry(props: { entry: AuditEntry }) {
     const { entry } = props
     const [open, setOpen] = useState(false)
+    const options = entry.subject.startsWith('topic/') ? topicOptions : entry.subject.startsWith('publisher/') ? publisherOptions : []
     const changed = auditChanges(entry)
-    const names = changed.map((one) => one.name).filter((name) => name !== 'updated_at')
+        .filter(({ name }) => name !== 'updated_at')
+        .map((one) => inWords(one, options))
+    const names = changed.map((one) => one.name)
     const link = subjectLink(entry.subject)
     const subject = <bdi>{auditSubject(entry)}</bdi>
     return (
@@ -51,7 +56,7 @@ function Entry(props: { entry: AuditEntry }) {
                                 setOpen(!open)
                             }}
                         >
-                            {names.length > 2 ? `${names.length} fields` : names.join(', ')}
+                            {names.length > 2 ? `${names.length} fields` : names.join('; ')}
                         </button>
                     )}
                 </td>
@@ -161,28 +166,16 @@ export function AuditTable(props: {
 
 export function Audit() {
     const { query } = here.value
-    const asked = { who: query.get('who'), action: query.get('action'), subject: query.get('subject') }
-    const field = (name: keyof typeof asked, label: string, placeholder: string) => (
-        <input
-            class="field"
-            type="search"
-            aria-label={label}
-            placeholder={placeholder}
-            value={asked[name] ?? ''}
-            onChange={(event) => {
-                go(`audit${queryText({ ...asked, [name]: event.currentTarget.value.trim().replace(/^(publisher\/\d+) \(.*\)$/, '$1') })}`, {
-                    replace: true,
-                })
-            }}
-        />
-    )
+    // A subject may be pasted with its label.
+    const subject = query.get('subject')?.replace(/^(\w+\/\d+) \(.*\)$/, '$1') ?? null
+    const asked = { who: query.get('who'), action: query.get('action'), subject }
     return (
         <>
             <h1 tabIndex={-1}>Audit</h1>
             <div class="filters" role="search">
-                {field('who', 'Who', 'Who, such as maria')}
-                {field('action', 'Action', 'Action, such as pause')}
-                {field('subject', 'Subject', 'Subject, such as orders')}
+                <FilterField name="who" label="Who" placeholder="Who, such as maria" />
+                <FilterField name="action" label="Action" placeholder="Action, such as pause" />
+                <FilterField name="subject" label="Subject" placeholder="Subject or topic, such as orders" />
             </div>
             <AuditTable key={queryText(asked)} query={asked} title="all" />
         </>

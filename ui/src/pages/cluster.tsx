@@ -4,6 +4,7 @@ import { Add, Backup, Remove, Transfer } from '../actions/members.tsx'
 import type { Cluster, Member, Page } from '../api/schema.ts'
 import { Loaded } from '../parts/loaded.tsx'
 import { State } from '../parts/mark.tsx'
+import { NodeLink } from '../parts/node-link.tsx'
 import { Age, Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { useCluster } from '../state/overall.ts'
@@ -39,6 +40,7 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
     const part = partOf(member, cluster.leader !== null)
     const { disk } = member
     const used = disk === null ? 0 : disk.total - disk.free
+    const address = member.url ?? member.raft
     const missing = member.state === 'unreachable'
     return (
         <tr>
@@ -55,7 +57,7 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
             <td class="wide">
                 <b>Node {member.id}</b>{' '}
                 <span class="soft">
-                    <bdi>{member.url ?? member.raft}</bdi>
+                    <bdi>{member.id === cluster.node ? address : <NodeLink member={member}>{address}</NodeLink>}</bdi>
                     {member.id === cluster.node ? ', serves this page' : ''}
                 </span>
                 {part.why === '' ? null : <span class="why">{part.why}</span>}

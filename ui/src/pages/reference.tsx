@@ -6,8 +6,7 @@ import { Loaded } from '../parts/loaded.tsx'
 import { useResource } from '../state/resource.ts'
 import { wholeAddress } from '../state/route.ts'
 import { isCustomer, may, session, type Role } from '../state/session.ts'
-import { bodyOf, exampleOf, routesOf, searchedText, typeOf, type Description, type Route } from '../words/reference.ts'
-import { hasWords } from '../words/sentence.ts'
+import { bodyOf, exampleOf, findRoutes, responsesOf, routesOf, typeOf, type Description, type Route } from '../words/reference.ts'
 
 /** Shows what a description has between backticks as code. */
 function Prose({ text = '' }: { text: string | undefined }) {
@@ -33,6 +32,25 @@ function Fields(props: { of: Description; route: Route }) {
             text: schema.description ?? '',
         })),
     ]
+    return <FieldTable fields={fields} />
+}
+
+function Responses({ of, route }: { of: Description; route: Route }) {
+    return (
+        <>
+            {responsesOf(of, route).map(({ status, description, fields }) => (
+                <div key={status}>
+                    <p>
+                        <b>Returns {status}.</b> <Prose text={description} />
+                    </p>
+                    <FieldTable fields={fields.map(([name, schema]) => ({ name, where: 'response', needed: false, type: typeOf(of, schema), text: schema.description ?? '' }))} />
+                </div>
+            ))}
+        </>
+    )
+}
+
+function FieldTable({ fields }: { fields: { name: string; where: string; needed: boolean; type: string; text: string }[] }) {
     if (fields.length === 0) return null
     return (
         <table class="stack">
@@ -110,6 +128,7 @@ function One(props: { of: Description; route: Route }) {
                             <Copy text={example}>Copy</Copy>
                         </>
                     )}
+                    <Responses of={of} route={route} />
                 </div>
             )}
         </details>
@@ -146,9 +165,7 @@ export function Reference({ isOwnOnly = false }: { isOwnOnly?: boolean }) {
             <Loaded of={description}>
                 {(of) => {
                     const listed = routesOf(of).filter((route) => !(isCustomer.value || isOwnOnly) || mayUse(route))
-                    const named = listed.filter(({ method, path, operation }) => hasWords(`${method} ${path} ${operation.summary ?? ''}`, filter))
-                    // A word such as "replay" is in many descriptions.
-                    const routes = named.length > 0 ? named : listed.filter((route) => hasWords(searchedText(of, route), filter))
+                    const { named: routes, mentioning } = findRoutes(of, listed, filter)
                     const tags = [...new Set(routes.map((route) => route.operation.tags?.[0] ?? ''))]
                     return (
                         <>
@@ -170,7 +187,17 @@ export function Reference({ isOwnOnly = false }: { isOwnOnly?: boolean }) {
                                         ))}
                                 </section>
                             ))}
-                            {routes.length === 0 ? <p class="empty">No route matches.</p> : null}
+                            {mentioning.length === 0 ? null : (
+                                <section aria-labelledby="mentioning">
+                                    <div class="head">
+                                        <h2 id="mentioning">Mentioned in</h2>
+                                    </div>
+                                    {mentioning.map((route) => (
+                                        <One key={route.operation.operationId} of={of} route={route} />
+                                    ))}
+                                </section>
+                            )}
+                            {routes.length + mentioning.length === 0 ? <p class="empty">No route matches.</p> : null}
                         </>
                     )
                 }}

@@ -1,17 +1,20 @@
 /* Tokens: who may do what. A token itself is shown once. */
 import { signal } from '@preact/signals'
 import { useState } from 'preact/hooks'
-import { ask } from '../api/request.ts'
+import { ask, askWhole, type Warning } from '../api/request.ts'
 import type { Page, Token } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { faultOf, Field, TextField } from '../parts/field.tsx'
+import { FilterField } from '../parts/filter-field.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { SecretOnce } from '../parts/secret.tsx'
 import { Time } from '../parts/time.tsx'
 import { now } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
-import { wholeAddress } from '../state/route.ts'
+import { here, wholeAddress } from '../state/route.ts'
 import { session, signIn } from '../state/session.ts'
+
+const limit = 100
 
 const roles: [Token['role'], string][] = [
     ['publish', 'publish: may publish messages, nothing else'],
@@ -45,14 +48,15 @@ interface Made {
     name: string
     role: Token['role']
     token: string
+    warnings?: Warning[]
 }
 
 /** The token to show, on whichever page one is. */
 export const newToken = signal<Made | undefined>()
 
 async function create(body: Record<string, unknown>): Promise<void> {
-    const made = await ask<Made>('api/tokens', { method: 'POST', body })
-    newToken.value = made
+    const { value: made, text } = await askWhole<Made>('api/tokens', { method: 'POST', body, quiet: true })
+    newToken.value = { ...made, warnings: (JSON.parse(text) as Made).warnings ?? [] }
     // The first token of all signs everybody out. If it can't sign in whoever made
     // it, they are asked for it once they have it.
     if (session.value?.needed !== true) await signIn(made.token).catch(() => undefined)
@@ -71,6 +75,11 @@ export function NewToken() {
                 newToken.value = undefined
             }}
         >
+            {made.warnings?.map(({ pointer, detail }) => (
+                <b key={detail} role="alert">
+                    The {pointer.slice(1)} {detail}.{' '}
+                </b>
+            ))}
             Copy the token now: it is not stored, and not shown again.
             {made.role !== 'subscribe' ? null : (
                 <>
@@ -178,6 +187,7 @@ const overlaps: [number, string][] = [
 
 function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }) {
     const { name } = props.token
+    const isLast = props.token.last_admin === true
     const [seconds, setSeconds] = useState(86_400)
     const expired = hasExpired(props.token)
     const [hours, setHours] = useState(expired ? 90 * 24 : 0)
@@ -218,7 +228,10 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                     </select>
                 </Field>
             )}
-            <Field label="The old secret stops working">
+            <Field
+                label="The old secret stops working"
+                hint={isLast ? 'This is the last admin token, so it cannot stop at once. If it has leaked, create another admin token first.' : undefined}
+            >
                 <select
                     class="field"
                     value={seconds}
@@ -226,7 +239,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                         setSeconds(Number(event.currentTarget.value))
                     }}
                 >
-                    {overlaps.map(([value, words]) => (
+                    {overlaps.filter(([value]) => value > 0 || !isLast).map(([value, words]) => (
                         <option key={value} value={value}>
                             {words}
                         </option>
@@ -239,23 +252,26 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
 
 function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }) {
     const { token } = props
+    const isLast = token.last_admin === true
     return (
         <ActionDialog
-            title={`Revoke the token “${token.name}”?`}
+            title={isLast ? `The token “${token.name}” cannot be revoked` : `Revoke the token “${token.name}”?`}
             onClose={props.onClose}
             grave
-            button="Revoke"
+            button={isLast ? null : 'Revoke'}
             action={async () => {
                 await ask(`api/tokens/${encodeURIComponent(token.name)}`, { method: 'DELETE' })
                 props.onDone()
             }}
         >
-            <p>
-                Requests with this token are refused at once. A node that is cut off shows it only the cluster’s status.
-                {session.value?.name === token.name
-                    ? ' You are signed in with this token, so you will be signed out.'
-                    : ''}
-            </p>
+            {isLast ? (
+                <p>It is the last admin token that never expires, so nobody might get in without it. Create another one first.</p>
+            ) : (
+                <p>
+                    Requests with this token are refused at once. A node that is cut off shows it only the cluster’s status.
+                    {session.value?.name === token.name ? ' You are signed in with this token, so you will be signed out.' : ''}
+                </p>
+            )}
         </ActionDialog>
     )
 }
@@ -264,7 +280,12 @@ export function Tokens() {
     const [making, setMaking] = useState(false)
     const [rotating, setRotating] = useState<Token | undefined>()
     const [revoking, setRevoking] = useState<Token | undefined>()
-    const tokens = useResource<Page<Token>>('api/tokens', { limit: Infinity })
+    const q = here.value.query.get('q')
+    // A page belongs to the search that it was turned in.
+    const [turned, setTurned] = useState<{ q: string | null; cursor: string | null }>()
+    const cursor = turned?.q === q ? turned.cursor : null
+    const tokens = useResource<Page<Token>>('api/tokens', { q, cursor, limit })
+    const next = tokens.data.value?.next_cursor ?? null
     return (
         <>
             <div class="head">
@@ -278,9 +299,14 @@ export function Tokens() {
                     New token…
                 </button>
             </div>
-            <Loaded of={tokens}>
+            <div class="filters" role="search">
+                <FilterField name="q" label="Find tokens" placeholder="Name, topic or role" />
+            </div>
+            <Loaded of={tokens} keep>
                 {(page) =>
-                    page.data.length === 0 ? (
+                    page.data.length === 0 && (q !== null || cursor !== null) ? (
+                        <p class="empty">{cursor === null ? 'No token matches.' : 'There are no more tokens.'}</p>
+                    ) : page.data.length === 0 ? (
                         <p class="empty">
                             There are no tokens yet.{' '}
                             {session.value?.needed === true
@@ -364,6 +390,18 @@ export function Tokens() {
                     )
                 }
             </Loaded>
+            <p class="actions">
+                {cursor === null ? null : (
+                    <button type="button" onClick={() => setTurned(undefined)}>
+                        From the start
+                    </button>
+                )}
+                {next === null ? null : (
+                    <button type="button" onClick={() => setTurned({ q, cursor: next })}>
+                        Next {limit}
+                    </button>
+                )}
+            </p>
             <p class="soft">
                 Tokens from the node’s token file, <code>--api-tokens-file</code>, are not listed here.
             </p>

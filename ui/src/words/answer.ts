@@ -42,6 +42,10 @@ const causes: Record<string, string> = {
     policy: 'Not sent',
     protocol: 'No valid HTTP response',
     expired: 'Expired',
+    http_1xx: 'Status 1xx',
+    http_3xx: 'Status 3xx',
+    http_4xx: 'Status 4xx',
+    http_5xx: 'Status 5xx',
 }
 
 /** Writes the usual words of a status: 503 gives "Service Unavailable". */

@@ -1,6 +1,7 @@
 /* What happened, from GET /api/history, as sentences. */
 import type { components } from '../api/types.ts'
-import { inPortal } from './portal.ts'
+import { publisherOptions, topicOptions } from '../pages/options.ts'
+import { inPortal, term } from './portal.ts'
 
 export type Happened = components['schemas']['HistoryEntry']
 
@@ -22,9 +23,19 @@ export function happenedTo(one: Happened): string {
     return (inPortal.value ? didForCustomers[one.action] : undefined) ?? did[one.action]
 }
 
+/** The API has a word for a pause that was given no reason. */
+export function givenReason(reason: string | null): string {
+    return reason === null || reason === 'requested' ? '' : reason
+}
+
 /** Says what else is known of it; the name of a new publisher is there already. */
 export function detailOf(one: Happened): string {
-    return one.action === 'created' ? '' : (one.detail ?? '')
+    if (one.action === 'created' || one.detail === null) return ''
+    if (one.action === 'paused') return givenReason(one.detail)
+    if (one.action !== 'changed') return one.detail
+    const options = one.type === 'topic' ? topicOptions : publisherOptions
+    const labels = new Map(options.map(({ name, label }) => [name, term(label)]))
+    return one.detail.split(', ').map((name) => labels.get(name) ?? name).join('; ')
 }
 
 /** Finds how a publisher ended, in what happened to it and to its topic, each with

@@ -1,5 +1,6 @@
 /* Reads the node's OpenAPI document: its routes, their fields, and an example of each. */
 import { curl } from './command.ts'
+import { hasWords } from './sentence.ts'
 
 interface Schema {
     $ref?: string
@@ -33,7 +34,7 @@ interface Operation {
     'x-subscribe'?: boolean
     parameters?: Parameter[]
     requestBody?: { content?: Record<string, { schema?: Schema; example?: unknown; examples?: Record<string, { value: unknown }> }> }
-    responses?: Record<string, { content?: Record<string, unknown> }>
+    responses?: Record<string, { description?: string; content?: Record<string, { schema?: Schema }> }>
 }
 
 export interface Description {
@@ -102,6 +103,32 @@ export function bodyOf(of: Description, route: Route): Schema | undefined {
     return content === undefined ? undefined : schemaOf(of, content.schema)
 }
 
+export interface Response {
+    status: string
+    description: string
+    /** The body's members. Those of the object or the list in `data` stand in its place. */
+    fields: [string, Schema][]
+}
+
+/** Lists the route's responses that are no errors. */
+export function responsesOf(of: Description, route: Route): Response[] {
+    const fieldsOf = (schema: Schema | undefined, prefix: string): [string, Schema][] =>
+        Object.entries(schemaOf(of, schema).properties ?? {}).flatMap(([name, member]): [string, Schema][] => {
+            const { items } = schemaOf(of, member)
+            const inner = prefix === '' && name === 'data' ? fieldsOf(items ?? member, items === undefined ? 'data.' : 'data[].') : []
+            return inner.length > 0 ? inner : [[prefix + name, member]]
+        })
+    return Object.entries(route.operation.responses ?? {})
+        .filter(([status]) => status.startsWith('2'))
+        .map(([status, { description = '', content }]) => ({ status, description, fields: fieldsOf(content?.['application/json']?.schema, '') }))
+}
+
+/** Finds the routes with these words in their title, and then those that only mention them. */
+export function findRoutes(of: Description, routes: Route[], typed: string): { named: Route[]; mentioning: Route[] } {
+    const named = routes.filter(({ method, path, operation }) => hasWords(`${method} ${path} ${operation.summary ?? ''}`, typed))
+    return { named, mentioning: routes.filter((route) => !named.includes(route) && hasWords(searchedText(of, route), typed)) }
+}
+
 /** Writes a command for the route, in which capitals stand for the reader's own ids and names. Only a site can make a link's request. */
 export function exampleOf({ method, path, operation, parameters }: Route, base: string, needsToken: boolean): string | undefined {
     const [type = '', content] = Object.entries(operation.requestBody?.content ?? {})[0] ?? []
@@ -122,7 +149,7 @@ export function exampleOf({ method, path, operation, parameters }: Route, base: 
 }
 
 /** Joins all that the page shows of a route. */
-export function searchedText(of: Description, route: Route): string {
+function searchedText(of: Description, route: Route): string {
     const { method, path, operation, parameters } = route
     const fields = [...parameters, ...Object.entries(bodyOf(of, route)?.properties ?? {}).map(([name, { description }]) => ({ name, description }))]
     return [method, path, operation.summary, operation.description, ...fields.flatMap(({ name, description }) => [name, description])].join(' ')

@@ -1,5 +1,6 @@
 /* What a replay was asked for, as a sentence. */
 import type { Replay } from '../api/schema.ts'
+import { outcome } from './answer.ts'
 import { moment, type Zone } from './duration.ts'
 import { term } from './portal.ts'
 import { list } from './sentence.ts'
@@ -36,7 +37,7 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
         request.received_from == null ? '' : `received from ${end(request.received_from, now, zone)}`,
         request.received_to == null ? '' : `received up to ${end(request.received_to, now, zone)}`,
         request.status == null ? '' : `status ${request.status}`,
-        request.class == null ? '' : `error ${request.class}`,
+        request.class == null ? '' : `error “${outcome(null, request.class)[0]}”`,
         request.key == null ? '' : `key ${request.key}`,
         request.q == null ? '' : `containing “${request.q}”`,
         request.filter == null ? '' : 'matching a filter',

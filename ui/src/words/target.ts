@@ -66,3 +66,8 @@ export function isValidName(name: string): boolean {
     const number = /^(\d+\.?\d*(e-?\d+)?|0x([\da-f]+\.?[\da-f]*|\.[\da-f]+)(p-?\d+)?)$/i
     return /^[a-z\d][\w.-]{0,127}$/i.test(name) && !number.test(name)
 }
+
+/** Gives a URL without a scheme https://. The node would choose http://, which is not encrypted. */
+export function withHttps(typed: string): string {
+    return /^([a-z][a-z\d+.-]*:\/|https?:)/i.test(typed) ? typed : `https://${typed}`
+}

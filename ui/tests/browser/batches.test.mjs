@@ -14,7 +14,7 @@ test('a publisher gets batches, and the form names an option that does not go wi
     await page.getByLabel('Batches').selectOption('lines')
     await page.getByLabel('Messages per request').fill('500')
     await press(page, 'Save')
-    await says(page, 'cannot be at_most_once with batch')
+    await says(page, 'cannot be “Hold it as ambiguous until a person decides” with batch')
 
     await page.getByLabel('When it is not known whether a message arrived').selectOption('at_least_once')
     await press(page, 'Save')

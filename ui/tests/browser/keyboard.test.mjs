@@ -1,9 +1,9 @@
 /* Keyboard alone: find the publisher that is stuck, try it, and send what it
- * has given up again. */
+ * has given up again. Set up a first delivery. */
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { until } from '../cluster.mjs'
-import { says, visit, world } from '../world.mjs'
+import { open, says, settled, startCluster, visit, world } from '../world.mjs'
 
 /** Presses a key until the element with the focus has this name. */
 async function reach(page, key, name) {
@@ -12,7 +12,7 @@ async function reach(page, key, name) {
         await page.keyboard.press(key)
         const focused = await page.evaluate(() => {
             const one = document.activeElement
-            return (one.getAttribute('aria-label') ?? one.textContent).replace(/\s+/g, ' ').trim()
+            return (one.getAttribute('aria-label') ?? (one.labels?.[0] ?? one).textContent).replace(/\s+/g, ' ').trim()
         })
         if (name.test(focused)) return
         seen.push(focused.slice(0, 40))
@@ -90,4 +90,44 @@ test('letters go to pages and search, unless they are typed', async (t) => {
     await page.keyboard.press('?')
     await page.getByRole('heading', { name: 'Replays' }).waitFor()
     assert.equal(await page.getByRole('dialog').count(), 0)
+})
+
+test('a topic, a publisher with credentials and a message are made by keys alone', async (t) => {
+    const { cluster, receiver } = await startCluster(1)
+    const page = await open(t, cluster.nodes[0].url, '')
+    const { keyboard } = page
+    const choose = async (name) => {
+        await reach(page, 'Tab', name)
+        await keyboard.press('Enter')
+    }
+    const enter = async (name, text) => {
+        await reach(page, 'Tab', name)
+        await keyboard.type(text)
+    }
+    const heading = (name) => page.getByRole('heading', { name, level: 1 }).waitFor()
+    await says(page, 'Deliver your first message')
+    await choose(/^New topic$/)
+    await heading('New topic')
+    await enter(/^Name$/, 'typed\n')
+    await heading('typed')
+    await settled(page)
+    await choose(/^New publisher$/)
+    await heading('New publisher')
+    await enter(/^Target$/, `${receiver.url}/typed`)
+    await choose(/^Authentication/)
+    await reach(page, 'Tab', /^Credentials$/)
+    await keyboard.press('ArrowDown')
+    await enter(/^Bearer token$/, 'by-hand')
+    await choose(/^Create publisher$/)
+    await heading(/^typed to/)
+    await keyboard.type('go')
+    await says(page, 'No messages yet.')
+    await choose(/^Publish…$/)
+    await heading(/^Publish/)
+    await reach(page, 'Tab', /^Payload/)
+    await keyboard.press('Control+a')
+    await keyboard.type('{"by":"keys"}')
+    await choose(/^Publish$/)
+    const { body, headers } = await until('it arrives', () => receiver.got[0])
+    assert.deepEqual([body, headers.authorization], ['{"by":"keys"}', 'Bearer by-hand'])
 })

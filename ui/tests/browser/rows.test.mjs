@@ -38,16 +38,15 @@ const subjects = {
         add: (at, n) => post(at, 'topics', { name: `n${n}` }),
         lists: [{ address: 'topics', rows: table('Topics'), none: 'No topics yet.', size: 1000, more: 'Show more' }],
     },
-    // A page of the API has a thousand.
     tokens: {
-        most: isNightly ? 1001 : several,
+        most: 101,
         add: async (at, n) => {
             const { token } = await post(at, 'tokens', { name: `n${n}`, role: 'admin' })
             if (n > 1) return
             at.cluster.token = token
             await at.page.request.post('/api/session', { data: { token } })
         },
-        lists: [{ address: 'tokens', rows: table('Tokens'), none: 'There are no tokens yet.' }],
+        lists: [{ address: 'tokens', rows: table('Tokens'), none: 'There are no tokens yet.', size: 100, next: 'Next 100', back: 'From the start' }],
     },
     'publishers with a dead letter': {
         most: 101,

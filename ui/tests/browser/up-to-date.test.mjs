@@ -109,8 +109,8 @@ test('the audit log names a changed credential and a deleted publisher, and find
     await cluster.api('PATCH', `/api/publishers/${id}`, { bearer_token: 'second' })
     await cluster.api('DELETE', `/api/publishers/${id}`)
     const page = await visit(t, 'audit?subject=crm')
-    await says(page, `publisher.delete publisher/${id} (crm)`)
-    await press(page, 'bearer_token')
+    await says(page, `publisher.delete publisher/${id} (crm, topic audited)`)
+    await press(page, 'Bearer token')
     await says(page, 'a new value')
 })
 
