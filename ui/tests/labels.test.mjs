@@ -31,6 +31,17 @@ test('each class of errors has words', async () => {
     for (const kind of classes.filter((one) => one !== null)) assert.match(outcome(null, kind)[0], /^[A-Z]/)
 })
 
+test('a pause without a reason shows none', async () => {
+    const { diagnosisOf } = await load('words/reason.ts')
+    const shown = (detail) => diagnosisOf({ diagnosis: { cause: 'paused', text: '', advice: '', detail } }).detail
+    assert.deepEqual(['requested', 'lunch'].map(shown), [null, 'lunch'])
+})
+
+test('a duration that is read leads to a valid time', async () => {
+    const { readAgo } = await load('words/when.ts')
+    for (let digits = 1; digits < 30; digits++) assert.match(new Date(Date.now() + (readAgo(`${'9'.repeat(digits)}d`) ?? 0)).toISOString(), /^\d{4}-/)
+})
+
 test('an error of a field has a subject', async () => {
     const { problemOf } = await load('api/problem.ts')
     const body = { detail: 'name: has already been taken', errors: [{ pointer: '/name', detail: 'has already been taken' }] }

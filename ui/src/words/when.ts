@@ -115,7 +115,9 @@ export function reversal(from: Date | undefined, to: Date | undefined, now: Date
 export function readAgo(text: string): number | undefined {
     const split = /^(\d+)\s*([a-z]+)$/i.exec(text.trim())
     const unit = spans[(split?.[2] ?? '').toLowerCase()]
-    return split === null || unit === undefined ? undefined : Number(split[1]) * unit
+    const ms = Number(split?.[1]) * (unit ?? NaN)
+    // More would lead to a date that cannot be written.
+    return ms <= 1000 * 365 * 86_400_000 ? ms : undefined
 }
 
 /** Writes a moment as it would be typed: short for today, else with its date. */
