@@ -34,6 +34,8 @@ def made(pattern):
 
 
 def assert_notices(archive, doc):
+    for page in ("README.md", "docs/troubleshooting.md", "docs/overview.png"):
+        assert archive.getmember(f"{doc}/{page}").size > 1000
     listed = archive.extractfile(f"{doc}/libraries.txt").read().decode()
     names = {line.split()[0] for line in listed.splitlines()}
     assert {"h2o", "raft", "liblmdb0", "libjansson4", "libzstd1"} <= names
