@@ -164,7 +164,7 @@ def prepared(
         contextlib.closing(Cluster(binary, arguments.data_dir, flags, count)) as cluster,
         contextlib.closing(FastReceiver(cluster.leader.place)) as receiver,
     ):
-        signed = {"active": True, "secret": SECRET}
+        signed: dict[str, object] = {"active": True, "secret": SECRET}
         options = {**signed, "max_in_flight": IN_FLIGHT}
         for load, chosen in (
             (DEFAULT_JOB, signed),
