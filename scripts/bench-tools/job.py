@@ -164,13 +164,10 @@ def prepared(
         contextlib.closing(Cluster(binary, arguments.data_dir, flags, count)) as cluster,
         contextlib.closing(FastReceiver(cluster.leader.place)) as receiver,
     ):
-        signed: dict[str, object] = {"active": True, "secret": SECRET}
-        options = {**signed, "max_in_flight": IN_FLIGHT}
-        for load, chosen in (
-            (DEFAULT_JOB, signed),
-            (WHOLE_JOB, options),
-            (BATCHED_JOB, {**signed, "batch": "array"}),
-        ):
+        signed = {"active": True, "secret": SECRET}
+        options = signed | {"max_in_flight": IN_FLIGHT}
+        batched = signed | {"batch": "array"}
+        for load, chosen in ((DEFAULT_JOB, signed), (WHOLE_JOB, options), (BATCHED_JOB, batched)):
             add_topic(cluster.leader, load.topic)
             add_publisher(cluster.leader, load.topic, receiver.url(), **chosen)
         add_topic(cluster.leader, FILTERED.topic)
