@@ -3,7 +3,7 @@
 static const char *const names[EVENT_TYPES] = {
     [EVENT_TOPIC] = "topic", [EVENT_PUBLISHER] = "publisher", [EVENT_CIRCUIT] = "circuit",
     [EVENT_DEAD] = "dead",   [EVENT_MESSAGES] = "messages",   [EVENT_LEADER] = "leader",
-    [EVENT_STATS] = "stats",
+    [EVENT_STATS] = "stats", [EVENT_ERASED] = "erased",
 };
 
 static void write_data(struct json_writer *json, const struct backend_event *event)
@@ -31,6 +31,9 @@ static void write_data(struct json_writer *json, const struct backend_event *eve
         json_member_u64(json, "count", event->count);
         json_member_u64(json, "first_id", event->first_id);
         json_member_u64(json, "last_id", event->last_id);
+        return;
+    case EVENT_ERASED:
+        json_member_text(json, "topic", event->topic);
         return;
     case EVENT_LEADER:
         json_member_u64_or_null(json, "leader", event->id);

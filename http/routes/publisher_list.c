@@ -127,6 +127,7 @@ static void write_totals(struct json_writer *json, const struct publisher_totals
     json_write_begin(json, '{');
     json_member_u64(json, "publishers", totals->publishers);
     json_member_u64(json, "backlog", totals->backlog);
+    json_member_u64(json, "unexamined", totals->unexamined);
     json_member_u64(json, "dead", totals->dead);
     json_member_u64(json, "ambiguous", totals->ambiguous);
     json_write_end(json, '}');

@@ -62,6 +62,7 @@ void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
     bool waits = diagnosis_holds(diagnosis);
     uint64_t since_ms = waits ? counts->oldest_undelivered_ms : 0;
     trouble->messages += publisher_trouble_messages(view, diagnosis);
+    trouble->unexamined += waits ? counts->unexamined : 0;
     uint64_t rank = publisher_trouble_rank(&view->publisher, since_ms);
     if (trouble->publishers++ > 0 && rank >= trouble->first_rank)
         return;

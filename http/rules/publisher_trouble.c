@@ -81,9 +81,11 @@ const char *publisher_trouble_title(struct trouble_list *list, const struct publ
 {
     struct symptom symptom = symptom_of(view, cause);
     const char *host = (const char *)target_host(view->publisher.options.target, list->arena).data;
+    /* Only the newest dead letter is read, and the others may have other causes. */
+    const char *scope = cause == CAUSE_DEAD ? " (the newest failure)" : "";
     return symptom.cause != NULL
-               ? troubles_print(list, "%s%s%s", symptom.before, host, symptom.after)
-               : troubles_print(list, "%s returns %u", host, symptom.status);
+               ? troubles_print(list, "%s%s%s%s", symptom.before, host, symptom.after, scope)
+               : troubles_print(list, "%s returns %u%s", host, symptom.status, scope);
 }
 
 uint64_t publisher_trouble_messages(const struct publisher_view *view,

@@ -170,6 +170,7 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct publ
     if (entry == NULL)
         return;
     bool waits = diagnosis_holds(diagnosis) && view->counts.backlog > 0;
+    uint64_t unexamined = waits ? view->counts.unexamined : 0;
     *entry = (struct trouble_entry){
         .topic = view->publisher.topic,
         .publisher_id = view->publisher.id,
@@ -177,7 +178,8 @@ static void add(struct survey *survey, enum trouble_kind kind, const struct publ
         .title = publisher_trouble_title(list, view, diagnosis->cause),
         .remedy = diagnosis->advice,
         .messages = publisher_trouble_messages(view, diagnosis),
-        .text = troubles_print(list, "%s%s%s",
+        .unexamined = unexamined,
+        .text = troubles_print(list, "%s%s%s%s", unexamined > 0 ? "Up to " : "",
                                waits ? troubles_waiting(list, view->counts.backlog) : "",
                                waits ? " " : "", diagnosis->text),
         .detail = diagnosis->detail,

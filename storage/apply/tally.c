@@ -44,6 +44,7 @@ static void count(struct publisher_tally *tally, struct publisher_state *publish
     struct publisher_totals *totals = &tally->now.totals;
     totals->publishers += part.publishers - publisher->counted.publishers;
     totals->backlog += part.backlog - publisher->counted.backlog;
+    totals->unexamined += part.unexamined - publisher->counted.unexamined;
     totals->dead += part.dead - publisher->counted.dead;
     totals->ambiguous += part.ambiguous - publisher->counted.ambiguous;
     publisher->counted = part;
@@ -59,6 +60,9 @@ void tally_publisher(struct store *store, struct publisher_state *publisher)
           (struct publisher_totals){
               .publishers = 1,
               .backlog = progress_backlog(progress, topic->row.messages),
+              .unexamined = publisher->filter != NULL
+                                ? progress_unexamined(progress, topic->row.messages)
+                                : 0,
               .dead = progress->dead,
               .ambiguous = progress->ambiguous,
           });

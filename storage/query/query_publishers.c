@@ -188,6 +188,8 @@ static int find_place(struct listing *listing, uint32_t id, struct publisher_cur
         uint64_t backlog = progress_backlog(&progress, listing->topic.messages);
         listing->totals.publishers++;
         listing->totals.backlog += backlog;
+        if (row.options.filter.length > 0)
+            listing->totals.unexamined += progress_unexamined(&progress, listing->topic.messages);
         listing->totals.dead += progress.dead;
         listing->totals.ambiguous += progress.ambiguous;
         ret_place->id = id;

@@ -64,7 +64,8 @@ static void read_messages(struct desk *desk, struct slice body, unsigned which)
     struct message message;
     struct backend_publish publish = {0};
     /* A publisher's test message has the same fields, so the corpus suits it too. */
-    request_body_test(body, false, &limits, &desk->arena, &(struct problem){0}, &message);
+    request_body_test(body, false, &limits, &desk->arena, &(struct problem){0}, &message,
+                      &(struct slice){});
     if (which == 0)
         request_body_message(body, BODY_NOW_OR_LATER, &limits, &desk->arena, &desk->attributes,
                              &desk->problem, &message, &publish, &(struct body_line){0});

@@ -86,6 +86,11 @@ static void print_groups(const json_t *publisher)
     const char *name;
     json_t *value;
     void *next;
+    if (*json_backlog_prefix(publisher) != '\0')
+        json_object_set_new(messages, "backlog",
+                            json_sprintf("%s%lld", json_backlog_prefix(publisher),
+                                         json_count_of(publisher, "backlog")));
+    json_object_del(rest, "unexamined");
     json_object_del(rest, "active"); /* `state` says it. */
     json_object_foreach_safe(rest, next, name, value)
     {

@@ -188,3 +188,8 @@ long long json_count_of(const json_t *object, const char *name)
 {
     return json_integer_value(json_object_get(object, name));
 }
+
+const char *json_backlog_prefix(const json_t *object)
+{
+    return json_count_of(object, "unexamined") > 0 ? "up to " : "";
+}

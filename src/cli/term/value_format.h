@@ -12,14 +12,15 @@ enum value_kind {
     VALUE_TEXT, /* Text that may be truncated. */
     /* Text that is shortened so that names still differ (shorten.h). */
     VALUE_NAME,
-    VALUE_TARGET, /* A URL. A terminal shows it without its scheme, and keeps its host. */
-    VALUE_LIMIT,  /* Like VALUE_TEXT, but null is shown as *, meaning all. */
-    VALUE_WORD,   /* Text that is never truncated, such as an id or a role. */
-    VALUE_NUMBER, /* A number, aligned right. */
-    VALUE_SIZE,   /* A number of bytes, shown as 71.6 GiB and aligned right. */
-    VALUE_STATE,  /* A state, shown in its colour. */
-    VALUE_TIME,   /* A time in UTC, to the second. */
-    VALUE_AGE,    /* The time since then: 5s, 12m, 3h, 9d. */
+    VALUE_TARGET,  /* A URL. A terminal shows it without its scheme, and keeps its host. */
+    VALUE_LIMIT,   /* Like VALUE_TEXT, but null is shown as *, meaning all. */
+    VALUE_WORD,    /* Text that is never truncated, such as an id or a role. */
+    VALUE_NUMBER,  /* A number, aligned right. */
+    VALUE_BACKLOG, /* A number that json_backlog_prefix() qualifies, aligned right. */
+    VALUE_SIZE,    /* A number of bytes, shown as 71.6 GiB and aligned right. */
+    VALUE_STATE,   /* A state, shown in its colour. */
+    VALUE_TIME,    /* A time in UTC, to the second. */
+    VALUE_AGE,     /* The time since then: 5s, 12m, 3h, 9d. */
     /* The unfinished deliveries of a message: "2:dead 3:retrying". */
     VALUE_DELIVERIES,
     VALUE_ERROR, /* The text of a delivery's error. Without one, a terminal shows its status. */
@@ -40,5 +41,7 @@ json_t *json_below(const json_t *object, const char *path);
 const char *json_text_of(const json_t *object, const char *name);
 /* Returns an integer member, or 0 if there is none. */
 long long json_count_of(const json_t *object, const char *name);
+/* Returns "up to " if a filter may yet exclude some of the object's waiting messages, or else "". */
+const char *json_backlog_prefix(const json_t *object);
 
 #endif

@@ -124,7 +124,7 @@ def test_limited_token(node):
     node.token = made.json()["data"]["token"]
     ids, totals = pages(node, "", 2)
     assert ids == [1, 2, 3]
-    assert totals[0] == {"publishers": 3, "backlog": 15, "dead": 0, "ambiguous": 0}
+    assert totals[0] == {"publishers": 3, "backlog": 15, "unexamined": 0, "dead": 0, "ambiguous": 0}
     assert_problem(node.get("/api/publishers?topic=theirs"), 403)
 
 

@@ -1239,7 +1239,7 @@ export interface paths {
         };
         /**
          * Stream events
-         * @description Streams server-sent events until the client disconnects or the node stops. Each event has its time in `at`. The first is `open`, with `node` and `version`. Then follow `topic`, `publisher`, `circuit`, `dead`, `messages`, `leader` and, once a second, `stats`. `reset` instead of `open` means that events were missed, so reload your state.
+         * @description Streams server-sent events until the client disconnects or the node stops. Each event has its time in `at`. The first is `open`, with `node` and `version`. Then follow `topic`, `publisher`, `circuit`, `dead`, `messages`, `erased`, `leader` and, once a second, `stats`. `reset` instead of `open` means that events were missed, so reload your state.
          */
         get: operations["getEvents"];
         put?: never;
@@ -1533,6 +1533,11 @@ export interface components {
             max_publishers: number | null;
             /** @enum {string} */
             when_full: "forget_settled" | "drop_oldest" | "refuse";
+            /**
+             * Format: int64
+             * @description The retention of a topic without `retention_seconds`.
+             */
+            default_retention_seconds?: number;
             /**
              * Format: int64
              * @description The node's --topic-max-bytes; absent if it has none.
@@ -2212,6 +2217,11 @@ export interface components {
             backlog: number;
             /**
              * Format: int64
+             * @description The part of `backlog` that the filter has not examined yet, and may exclude. If it is not 0, up to `backlog` messages will be sent.
+             */
+            unexamined?: number;
+            /**
+             * Format: int64
              * @description Messages of the backlog that wait for a retry.
              */
             retrying: number;
@@ -2278,6 +2288,8 @@ export interface components {
             /** @description The target's host, with its port unless that is the default; or pull://NAME, or projects/PROJECT. */
             host?: string;
             name?: string | null;
+            /** @description Only in the response to a test whose message the filter excludes: the reason. The test is sent anyway. */
+            test_exclusion?: string;
             /**
              * @description Only in the response to a test: the publisher's `method`, or DELETE if the test matched `delete_when`.
              * @enum {string}
@@ -2704,6 +2716,11 @@ export interface components {
             messages?: number | null;
             /**
              * Format: int64
+             * @description Those of `messages` that a filter may yet exclude.
+             */
+            unexamined?: number;
+            /**
+             * Format: int64
              * @description The size of the store or topic that is short of space.
              */
             bytes?: number | null;
@@ -2734,6 +2751,11 @@ export interface components {
              * @description The number of waiting, dead or ambiguous messages, depending on `kind`.
              */
             messages: number;
+            /**
+             * Format: int64
+             * @description Those of `messages` that a filter may yet exclude.
+             */
+            unexamined?: number;
             /**
              * Format: int64
              * @description The id of the publisher that has waited longest. Your own publishers come before customers'.
@@ -3269,6 +3291,8 @@ export interface components {
              * @description The id of the newest match that does not fail.
              */
             message: number | null;
+            /** @description The placeholders of the body and the headers for which that message has no value, if there are any. */
+            missing?: string[];
             /** @description The first request for that message, if there is one. */
             request?: components["schemas"]["TargetRequest"];
         };
@@ -3438,6 +3462,11 @@ export interface components {
              * @description Number of matching messages.
              */
             matched: number;
+            /**
+             * Format: int64
+             * @description How many of them wait, and may yet be excluded by the filter.
+             */
+            unexamined?: number;
             /**
              * Format: int64
              * @description How many of them the publisher's current filter excludes, or `collapse_seconds` skips.
@@ -5353,6 +5382,11 @@ export interface operations {
                             backlog: number;
                             /**
                              * Format: int64
+                             * @description Those of them that a filter may yet exclude.
+                             */
+                            unexamined?: number;
+                            /**
+                             * Format: int64
                              * @description Dead letters.
                              */
                             dead: number;
@@ -5717,6 +5751,8 @@ export interface operations {
                     attributes?: {
                         [key: string]: string;
                     } | null;
+                    /** @description Options to try without saving them. They must be a valid change, so stored credentials do not follow a new host. An error names the option, as in `/target`. */
+                    changes?: components["schemas"]["PublisherChange"];
                     /** @description The test message's ordering key. */
                     key?: string | null;
                 };
