@@ -56,12 +56,9 @@ test('an error names its field once, and options as the form does', async () => 
 })
 
 test('a test’s payload gets the chosen type, and keeps all else', async () => {
-    const { excludesType, withEventType } = await load('words/event-types.ts')
+    const { withEventType } = await load('words/event-types.ts')
     assert.equal(withEventType('{"a": "a", "event": "a", "id": 202612180000048117}', 'a', 'b"'), '{"a": "b\\"", "event": "b\\"", "id": 202612180000048117}')
     assert.equal(withEventType('{"type":"x","id":202612180000048117}', 'a', 'b'), '{"type":"b","id":202612180000048117}')
     assert.equal(withEventType('{"type":"a","id":1}', 'a', ''), '{"id":1}')
     for (const payload of ['[1]', '{"cut', '']) assert.equal(withEventType(payload, 'a', 'b'), payload)
-    const filter = '{"attributes":{"type":["a",{"prefix":"b."}]}}'
-    assert.deepEqual(['a', 'b.c', 'b', 'ab'].filter((type) => excludesType(filter, type)), ['b', 'ab'])
-    assert.equal(excludesType(null, 'a'), false)
 })

@@ -9,7 +9,7 @@ import { Name } from '../parts/name.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
 import { givenReason } from '../words/happened.ts'
-import { count, counted } from '../words/number.ts'
+import { count, counted, upTo } from '../words/number.ts'
 import { isAbandoned } from '../words/verdict.ts'
 import { ReplayOrderNotes, type ReplayOrder } from './order-warning.tsx'
 
@@ -78,7 +78,7 @@ async function plan(host: string, action: HostAction): Promise<Step[]> {
         return all
             .filter((one) => (action === 'pause' ? one.active || isAbandoned(one) : !one.active))
             .map((publisher) => {
-                const remark = publisher.active ? `${count(publisher.backlog)} waiting` : givenReason(publisher.state_reason)
+                const remark = publisher.active ? `${upTo(publisher)}${count(publisher.backlog)} waiting` : givenReason(publisher.state_reason)
                 return { publisher, remark, matched: 0, complete: true, body: {} }
             })
     }

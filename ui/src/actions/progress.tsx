@@ -32,7 +32,7 @@ export function Progress(props: { replay: Replay }) {
                 <small role="status">
                     Cancelled after {countedTerm(replay.done, 'message')}
                     {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
-                    {of === null || of === replay.done ? '' : '. Requests that are in flight still count.'}
+                    {of === null || of === replay.done || replay.target == null ? '' : '. Requests that are in flight still count.'}
                 </small>
                 {putBack(replay) === 0 ? null : <small class="why hold">{term(stillSent)}</small>}
                 <SpaceNotes replay={replay} />

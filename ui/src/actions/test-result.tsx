@@ -40,10 +40,11 @@ export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; a
     const after = `after ${duration(attempt.duration_ms)}`
     const isUnfit = tested.test_lacked === 'request'
     const deletes = tested.test_method === 'DELETE' && !isUnfit
+    const tone = !good ? 'bad' : tested.test_exclusion === undefined ? 'good' : 'hold'
     return (
-        <div ref={reveal} class={`result verdict ${good ? 'good' : 'bad'}`}>
+        <div ref={reveal} class={`result verdict ${tone}`}>
             <p>
-                <Mark shape={good ? 'disc' : 'triangle'} tone={good ? 'good' : 'bad'} />{' '}
+                <Mark shape={tone === 'good' ? 'disc' : 'triangle'} tone={tone} />{' '}
                 {!isUnfit ? (
                     <>
                         {deletes ? <b>The test was a DELETE request. </b> : null}
@@ -54,6 +55,11 @@ export function TestResult({ tested, attempt, isRepair }: { tested: Publisher; a
                     <b>Nothing was sent.</b>
                 )}
             </p>
+            {tested.test_exclusion === undefined ? null : (
+                <p>
+                    <b>{term('A real message like this would not be sent, because the filter excludes it:')}</b> <bdi>{tested.test_exclusion}</bdi>.
+                </p>
+            )}
             {attempt.response === null || attempt.response === '' ? null : <pre class="said">{attempt.response}</pre>}
             <Made words="The template made this URL:" text={tested.test_url} />
             <Made words="The template made this body:" text={tested.test_body} />

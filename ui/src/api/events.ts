@@ -11,6 +11,7 @@ const names = [
     'circuit',
     'dead',
     'messages',
+    'erased',
     'leader',
     'stats',
 ] as const
@@ -73,6 +74,7 @@ function open(): void {
                 nodeVersion.value = data.version
             }
             tell(name, data)
+            if (name === 'topic' && data.action === 'deleted') tell('erased', data)
         })
     }
 }

@@ -36,7 +36,7 @@ export interface Page<T> {
 }
 
 export interface PublisherPage extends Page<Publisher> {
-    totals: { publishers: number; backlog: number; dead: number; ambiguous: number }
+    totals: { publishers: number; backlog: number; unexamined?: number; dead: number; ambiguous: number }
 }
 
 export interface MessagePage extends Page<MessageListed> {

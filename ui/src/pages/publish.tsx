@@ -16,7 +16,7 @@ import { jsonFault } from '../words/json.ts'
 import { count, counted } from '../words/number.ts'
 import { list } from '../words/sentence.ts'
 import { place } from '../words/target.ts'
-import { readNext, understood } from '../words/when.ts'
+import { nextExamples, readNext, understood } from '../words/when.ts'
 
 interface Copied {
     message: Message
@@ -69,7 +69,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
     const due = when.trim() === '' ? undefined : readNext(when, now.value, zone.value)
     const { busy, problem, result, form, trouble } = useSubmit(async () => {
         if (attributesFault(attributes) !== '') throw refusal({ attributes: attributesFault(attributes) })
-        if (when.trim() !== '' && due === undefined) throw refusal({ schedule_at: 'Write a future time, like 17:05 or 2026-12-31T17:05.' })
+        if (when.trim() !== '' && due === undefined) throw refusal({ schedule_at: `Write a future time, like ${nextExamples(now.value, zone.value)}.` })
         const members = [
             `"topic":${JSON.stringify(topic)}`,
             `"payload":${payload}`,
@@ -137,7 +137,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                     label="Send at"
                     hint={
                         due === undefined
-                            ? `Enter a ${zone.value.utc ? 'time in UTC' : 'local time'}, such as 17:05 or 2026-12-31T17:05. Leave the field empty to send now.`
+                            ? `Enter a ${zone.value.utc ? 'time in UTC' : 'local time'}, such as ${nextExamples(now.value, zone.value)}. Leave the field empty to send now.`
                             : `That is ${understood(due, now.value, zone.value)}.`
                     }
                     fault={faultOf(problem, '/schedule_at')}

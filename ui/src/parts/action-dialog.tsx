@@ -27,9 +27,13 @@ export function ActionDialog(props: {
     const [typed, setTyped] = useState(false)
     // The word alone is quickly typed again.
     useUnsaved(typed && props.word === undefined)
+    const onInput = (event: Event): void => {
+        setTyped(true)
+        form.onInput(event)
+    }
     return (
         <Dialog title={props.title} onClose={props.onClose} wide={props.wide === true}>
-            <form class="form" onInput={() => setTyped(true)} {...form}>
+            <form class="form" {...form} onInput={onInput}>
                 {typeof children === 'function' ? children(problem) : children}
                 {word.field}
                 {trouble}

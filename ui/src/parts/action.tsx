@@ -16,7 +16,7 @@ export function useAction<T = unknown>() {
             setState({ busy: false, problem: asProblem(thrown) })
         }
     }
-    return { ...state, run }
+    return { ...state, run, clear: (): void => setState({ busy: false }) }
 }
 
 /** Says what went wrong with an action, and what that means. */

@@ -29,6 +29,7 @@ const shapes: Record<Shape, preact.ComponentChildren> = {
     square: <path d="M1.5 1.5h9v9h-9z" />,
     diamond: <path d="M6 .4 11.6 6 6 11.6.4 6z" />,
     dash: <path d="M1.5 5h9v2h-9z" />,
+    cross: <path class="line" d="m2 2 8 8m0-8-8 8" />,
 }
 
 /** Shows a mark; with a label it stands for its word. */
@@ -54,7 +55,7 @@ export const deliveryMarks: Record<DeliveryState, [Shape, Tone, string]> = {
     scheduled: ['clock', 'soft', 'scheduled'],
     dead: ['square', 'bad', 'dead'],
     ambiguous: ['diamond', 'doubt', 'ambiguous'],
-    discarded: ['dash', 'soft', 'discarded'],
+    discarded: ['cross', 'soft', 'discarded'],
     filtered: ['dash', 'soft', 'filtered out or superseded'],
 }
 

@@ -1,14 +1,14 @@
 /* A search as the page sees it: rows that are gathered until a page is full,
  * however long the node has to look, and what has come since. */
-import { signal } from '@preact/signals'
+import { effect, signal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
+import { onEvent } from '../api/events.ts'
 import { asProblem, type Problem } from '../api/problem.ts'
 import { ask, gather, type Query } from '../api/request.ts'
 import type { MessageListed, MessagePage } from '../api/schema.ts'
-import { changesOf, reaches, type Order } from '../words/found.ts'
+import { changesOf, reaches, withoutContent, type Order } from '../words/found.ts'
 import { now } from './clock.ts'
-import { leaderless, setOutdated } from './connection.ts'
-import { rememberAttributes } from './history.ts'
+import { leaderless, setOutdated, stream } from './connection.ts'
 import { currentMs } from './resource.ts'
 import { here } from './route.ts'
 
@@ -17,12 +17,25 @@ const pageSize = 50
 export const deliveriesShown = 20
 const patienceMs = 5000
 const refreshMs = 3000
+const afterErasureMs = 250
 
 /** The messages of the last search, in its order: a message's neighbours. */
 export const lastFound = signal<number[]>([])
 
 /** The message that was opened last, to whose row one comes back. */
 export const lastOpened = signal(0)
+
+/** The search that is shown. */
+let shown: Search | undefined
+
+/** Gives the attributes of the rows that are shown, with their values. */
+export function shownAttributes(): Map<string, Set<string>> {
+    const all = new Map<string, Set<string>>()
+    for (const { attributes } of shown?.rows.peek() ?? []) {
+        for (const [name, value] of Object.entries(attributes)) all.set(name, (all.get(name) ?? new Set<string>()).add(value))
+    }
+    return all
+}
 
 export class Search {
     readonly rows = signal<MessageListed[]>([])
@@ -47,9 +60,43 @@ export class Search {
 
     private loadedAt = now.peek()
 
+    /** The topics with an erasure since the last request for more rows began. */
+    private readonly erasedIn = new Set<unknown>()
+    /** Whether the stream of events has had a gap since the rows were last compared. */
+    private mayHaveMissed = false
+    private comparing = false
+    private isDueAgain = false
+    private stops: (() => void)[] = []
+
     constructor(private readonly query: Query) {}
 
+    /** Follows erasures until stop(). An event does not name the messages, so all rows of its topic lose
+     * their content at once, and get it back if the node still has them. */
+    listen(): void {
+        this.stops = [
+            onEvent('erased', ({ topic }) => {
+                this.erasedIn.add(topic)
+                if (!this.rows.value.some((row) => row.topic === topic)) return
+                this.rows.value = this.rows.value.map((row) => (row.topic === topic ? withoutContent(row) : row))
+                this.soon()
+            }),
+            onEvent('reset', () => {
+                this.mayHaveMissed = true
+                this.soon()
+            }),
+            effect(() => {
+                if (stream.value !== 'live') this.mayHaveMissed = true
+            }),
+        ]
+    }
+
+    private soon(): void {
+        if (this.comparing) this.isDueAgain = true
+        else this.follow(afterErasureMs)
+    }
+
     stop(): void {
+        for (const stop of this.stops) stop()
         this.stopped = true
         clearTimeout(this.timer)
         setOutdated(this, undefined)
@@ -71,12 +118,12 @@ export class Search {
         try {
             do {
                 const limit = Math.min(1000, wanted - this.rows.value.length)
+                this.erasedIn.clear()
                 const page = await ask<MessagePage>('api/messages', {
                     query: { ...this.whole(), limit, cursor: this.cursor },
                 })
                 if (this.stopped) return
-                for (const message of page.data) rememberAttributes(message.attributes)
-                this.rows.value = [...this.rows.value, ...page.data]
+                this.rows.value = [...this.rows.value, ...page.data.map((row) => (this.erasedIn.has(row.topic) ? withoutContent(row) : row))]
                 lastFound.value = this.rows.value.map((message) => message.id)
                 this.cursor = page.next_cursor
                 this.lookedTo.value = page.searched_to
@@ -113,6 +160,7 @@ export class Search {
     /** Finds what has become of the rows, and what is new. */
     private async compare(): Promise<void> {
         const rows = this.rows.value
+        const wasLive = stream.peek() === 'live'
         const find = (more: Query): Promise<MessagePage> =>
             ask<MessagePage>('api/messages', { query: { ...this.whole(), ...more } })
         const first = await find({ limit: pageSize })
@@ -125,7 +173,9 @@ export class Search {
         }
         if (this.rows.value !== rows) return
         const found = changesOf(rows, first, page, this.order, this.more.value)
-        this.rows.value = found.rows
+        // A search does not tell whether a message was erased or has only changed.
+        this.rows.value = found.rows.map((row) => (this.mayHaveMissed && found.gone.has(row.id) ? withoutContent(row) : row))
+        this.mayHaveMissed = !wasLive || stream.peek() !== 'live'
         this.gone.value = found.gone
         this.newer.value = found.newer
         this.others.value = found.others
@@ -137,12 +187,15 @@ export class Search {
             return
         }
         const began = performance.now()
+        this.comparing = true
         const isCompared = !document.hidden && (await this.compare().then(() => true, () => false))
+        this.comparing = false
         if (isCompared) this.loadedAt = now.peek()
         // What is not indexed takes long: such a search is seldom repeated.
         const restMs = Math.max(refreshMs, 50 * (performance.now() - began))
         setOutdated(this, this.stopped || (isCompared && restMs <= currentMs) ? undefined : this.loadedAt)
-        this.follow(restMs)
+        this.follow(this.isDueAgain ? refreshMs : restMs)
+        this.isDueAgain = false
     }
 }
 
@@ -153,9 +206,12 @@ export type Pairs = [string, string][]
 export function useSearch(pairs: Pairs, turn: number): Search {
     const search = useMemo(() => new Search(gather(pairs)), [JSON.stringify(pairs), turn])
     useEffect(() => {
+        shown = search
+        search.listen()
         void search.look(here.peek().isReturn ? Math.max(pageSize, lastFound.peek().indexOf(lastOpened.peek()) + 1) : pageSize)
         return () => {
             search.stop()
+            if (shown === search) shown = undefined
         }
     }, [search])
     return search

@@ -70,7 +70,7 @@ export class Resource<T> {
     watch(freshness: Freshness): () => void {
         clearTimeout(this.forget)
         const mine = { poll: freshness.on === undefined, ...freshness }
-        const events: EventName[] = ['reset', 'open', 'leader', ...(freshness.on ?? [])]
+        const events: EventName[] = ['reset', 'open', 'leader', 'erased', ...(freshness.on ?? [])]
         const stops = events.map((name) =>
             onEvent(name, () => {
                 this.later(Math.max(gatherMs, this.restsUntil - performance.now()))
@@ -186,6 +186,11 @@ export class Resource<T> {
 }
 
 const known = new Map<string, Resource<unknown>>()
+
+// What is shown asks anew. The rest may quote an erased message.
+onEvent('erased', () => {
+    for (const one of known.values()) if (!one.watched) one.drop()
+})
 
 /** Finds what is known of an address, or starts to know it. */
 export function resource<T>(path: string, query: Query, anyNode: boolean): Resource<T> {

@@ -1,5 +1,7 @@
 /* Which deliveries of a message a search means, and which of them can be decided. */
 import type { Delivery, MessageListed } from '../api/schema.ts'
+import { count } from './number.ts'
+import { countedTerm, term } from './portal.ts'
 
 export type Decision = 'retry' | 'discard'
 type Listed = MessageListed['deliveries'][number]
@@ -32,4 +34,17 @@ export function toDecide(deliveries: Listed[], pairs: [string, string][], decisi
 /** Without publishers, only its time tells that a message waits. */
 export function isScheduled({ state, schedule_at: due }: Pick<MessageListed, 'state' | 'schedule_at'>, now: Date): boolean {
     return state === 'scheduled' || (state === 'stored' && Date.parse(due ?? '') > now.getTime())
+}
+
+/** Counts the messages that the decision can change. A scheduled one can be cancelled even without a publisher. */
+export function countDecidable(messages: MessageListed[], pairs: [string, string][], decision: Decision, now: Date): number {
+    return messages.filter((one) => toDecide(one.deliveries, pairs, decision).length > 0 || (decision === 'discard' && isScheduled(one, now))).length
+}
+
+/** Says why some ticked messages are left out; empty if none is. */
+export function leftOut(ticked: number, decidable: number, decision: Decision): string {
+    const rest = ticked - decidable
+    if (rest === 0 || decidable === 0) return ''
+    const why = decision === 'retry' ? 'has failed or was discarded. A replay sends delivered messages again' : 'is still undelivered'
+    return `${count(rest)} of the ${countedTerm(ticked, 'chosen message')} ${rest === 1 ? 'is' : 'are'} left out, because none of ${rest === 1 ? 'its' : 'their'} matching deliveries ${term(why)}.`
 }

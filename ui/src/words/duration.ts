@@ -31,6 +31,12 @@ export function duration(ms: number): string {
     return '0 s'
 }
 
+/** Writes a setting's seconds, which are never rounded: 10 days 12 h. */
+export function setting(seconds: number): string {
+    const amounts = units.map(([, size], index) => Math.floor(((seconds * 1000) % (units[index - 1]?.[1] ?? Infinity)) / size) * size)
+    return amounts.filter((ms) => ms > 0).map(duration).join(' ') || '0 s'
+}
+
 /** Writes an age, which is never more exact than a second. */
 export function age(ms: number): string {
     return duration(Math.max(0, Math.floor(ms / 1000) * 1000) || 0).replace(/^0 ms$/, '0 s')

@@ -16,8 +16,11 @@ export function reaches(page: MessagePage, rows: MessageListed[], order: Order):
     return rows.every((row) => passes(page, row, order))
 }
 
-/** A search does not tell whether a message was erased or has only changed, so both lose their content. */
-const erased = { preview: '', key: null, event_type: null, attributes: {} }
+/** Gives the row of a message that may have been erased. */
+export function withoutContent(row: MessageListed): MessageListed {
+    const deliveries = row.deliveries.map((one) => ({ ...one, last_error: one.last_error && { ...one.last_error, text: null } }))
+    return { ...row, preview: '', key: null, event_type: null, attributes: {}, deliveries }
+}
 
 export interface Changes {
     rows: MessageListed[]
@@ -41,7 +44,7 @@ export function changesOf(
     const lowest = Math.min(...shown)
     const added = [...fresh.keys()].filter((id) => !shown.has(id))
     const gone = new Set(rows.filter((row) => !fresh.has(row.id) && passes(page, row, order)).map((row) => row.id))
-    const changes = { rows: rows.map((row) => fresh.get(row.id) ?? (gone.has(row.id) ? { ...row, ...erased } : row)), gone }
+    const changes = { rows: rows.map((row) => fresh.get(row.id) ?? row), gone }
     if (order === 'processed') {
         const known = first.data.findIndex((one) => shown.has(one.id))
         return { ...changes, newer: known < 0 ? first.data.length : known, others: 0 }

@@ -44,3 +44,8 @@ export function readBytes(text: string): number | undefined {
     const power = ' kmgt'.indexOf((split[2] ?? '').toLowerCase() || ' ')
     return Math.round(Number(split[1]) * (split[3] === '' ? 1000 : 1024) ** power)
 }
+
+/** Writes "up to " if a filter may yet exclude some of the messages that the node has counted. */
+export function upTo(of: { unexamined?: number | undefined }, begins = false): string {
+    return (of.unexamined ?? 0) === 0 ? '' : begins ? 'Up to ' : 'up to '
+}

@@ -1,8 +1,8 @@
 /* Which stored messages a change of settings removes. The amounts reveal a forgotten unit.
  * src/cli/commands/change_losses.c has the command line's questions. */
 import type { Publisher, Topic } from '../api/schema.ts'
-import { duration } from './duration.ts'
-import { bytes } from './number.ts'
+import { setting } from './duration.ts'
+import { bytes, upTo } from './number.ts'
 import { countedTerm, term } from './portal.ts'
 
 type Limit = number | null | undefined
@@ -10,7 +10,7 @@ type Limit = number | null | undefined
 /** The API takes 0 for no value. */
 const limit = (value: Limit): number => (value == null || value === 0 ? Infinity : value)
 const isLowered = (before: Limit, after: Limit): boolean => limit(after) < limit(before)
-const time = (seconds: Limit): string => duration(limit(seconds) * 1000)
+const time = (seconds: Limit): string => setting(limit(seconds))
 
 /** Each removes more than the one before. */
 const policies = ['refuse', 'forget_settled', 'drop_oldest']
@@ -27,11 +27,13 @@ function byQuota(before: Topic, changes: Partial<Topic>): string[] {
     return [`To fit a quota of ${bytes(quota)}, its oldest ${which}.`]
 }
 
-/** The API does not tell the default retention, so it may be longer or shorter than any other. */
+function retention({ retention_seconds: own, default_retention_seconds: usual }: Topic): Limit {
+    return limit(own) === Infinity ? usual : own
+}
+
 function byRetention(before: Topic, after: Topic): string[] {
-    const isReset = limit(after.retention_seconds) === Infinity && before.retention_seconds !== null
-    if (!isReset && !isLowered(before.retention_seconds, after.retention_seconds)) return []
-    const kept = isReset ? 'the node’s default retention' : time(after.retention_seconds)
+    if (!isLowered(retention(before), retention(after))) return []
+    const kept = time(retention(after))
     return [
         before.publishers === 0
             ? `It has no publisher, so messages that are older than ${kept} are removed undelivered.`
@@ -54,7 +56,7 @@ function byDiscarding(before: Publisher, changes: Partial<Publisher>): string[] 
         before.backlog > 0 && limit(kept) + limit(expiry) < Infinity && (discardsSooner || isLowered(before.expire_after_seconds, expiry))
     if (!losesWaiting && !(discardsSooner && before.dead > 0)) return []
     return [
-        term`The publisher has ${countedTerm(before.backlog, 'waiting message')} and ${countedTerm(before.dead, 'dead letter')}.`,
+        term`The publisher has ${upTo(before)}${countedTerm(before.backlog, 'waiting message')} and ${countedTerm(before.dead, 'dead letter')}.`,
         ...(losesWaiting ? [term`Waiting messages become dead letters at the age of ${time(expiry)}.`] : []),
         term`Dead letters are discarded after ${time(kept)}, and are then removed like delivered messages.`,
     ]
@@ -63,7 +65,7 @@ function byDiscarding(before: Publisher, changes: Partial<Publisher>): string[] 
 function byCollapsing(before: Publisher, changes: Partial<Publisher>): string[] {
     const begins = limit(before.collapse_seconds) === Infinity && limit(changes.collapse_seconds) < Infinity
     if (!begins || before.backlog < 2) return []
-    return [term`Of the ${countedTerm(before.backlog, 'waiting message')}, only the latest of each ordering key is sent. The others are skipped.`]
+    return [term`Of ${upTo(before) || 'the '}${countedTerm(before.backlog, 'waiting message')}, only the latest of each ordering key is sent. The others are skipped.`]
 }
 
 /** Gives '' if the change removes nothing. */

@@ -199,6 +199,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
         } else if (value === '') fault(`${name} needs a value.`)
         else if (name === 'id') words.push(token)
         else if (name === 'type') parameters.push(['event_type', value])
+        else if (name === 'status' && !/^\d+$/.test(value)) fault(`status is the HTTP status of a failure, such as 503. For the field of a payload, write /status:${quoted(value)}.`)
         else if (plain.has(name)) parameters.push([name, value])
         else if (name === 'origin-id') parameters.push(['origin_id', value])
         else if (name === 'publisher') {

@@ -34,6 +34,7 @@ function weekdayOf(text: string): number {
 function readDay(text: string, now: Date, zone: Zone): Date | undefined {
     const today = dayStart(now, zone)
     if (text === 'today') return today
+    if (text === 'tomorrow') return addDays(today, 1, zone)
     if (text === 'yesterday') return addDays(today, -1, zone)
     const wanted = weekdayOf(text)
     if (wanted >= 0) {
@@ -95,8 +96,13 @@ export function readNext(text: string, now: Date, zone: Zone): Date | undefined 
     if (last === undefined || last > now) return last
     const [first = ''] = text.trim().toLowerCase().split(/\s/)
     const days = first.includes(':') && !first.includes('-') ? 1 : weekdayOf(first) >= 0 ? 7 : 0
-    const next = addDays(last, days, zone)
-    return next > now ? next : undefined
+    // A weekday's last time was a week ago, so today's may have passed too.
+    return [1, 2].map((turns) => addDays(last, turns * days, zone)).find((next) => next > now)
+}
+
+/** Gives examples of moments to come. */
+export function nextExamples(now: Date, zone: Zone): string {
+    return `17:05, tomorrow 09:00 or ${typedMoment(addDays(now, 30, zone), now, zone).slice(0, 10)}T17:05`
 }
 
 /** Writes a typed moment with its day, which is often what was misunderstood: "today at 10:00". */

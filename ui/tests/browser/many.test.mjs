@@ -36,7 +36,7 @@ test('dead letters are sent again, and that is stopped', async (t) => {
     await dialog.getByText('422 Unprocessable').waitFor()
     assert.equal(await dialog.getByRole('row').count(), 3)
     await press(page, 'Try one first')
-    await says(dialog, /200 OK/)
+    await says(page.getByRole('dialog', { name: /^Send 29 messages again/ }), /200 OK/)
 
     // Its target holds an answer back: until then it runs, and can be stopped.
     const { promise: held, resolve: release } = Promise.withResolvers()

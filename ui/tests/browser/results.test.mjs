@@ -93,12 +93,12 @@ test('superseded dead letters are named, and nobody is asked to send none', asyn
     await has('delivered', 1)
     await until('it is superseded', async () => (await cluster.api('POST', `${path}/replay`, { state: 'dead', dry_run: true })).matched === 0)
     const page = await open(t, url, `publishers/${id}`)
-    await press(page, 'Send 1 dead letter again…')
+    await press(page, 'Send up to 1 dead letter again…')
     await says(page, 'No messages match.')
     assert.match(await page.getByRole('dialog').innerText(), /^There is nothing to send again[^]*1 dead letter will not be sent, because later messages supersede them/)
     await page.goto('messages?topic=superseded')
     await page.getByLabel(`Choose ${delivered.id}`, { exact: true }).check()
-    await press(page, 'Send 1 again…')
+    await press(page, 'Send 0 of 1 again…')
     await says(page, 'There is nothing to send again')
 })
 
@@ -227,7 +227,7 @@ test('the portal’s test sends the chosen type, and says if the filter excludes
     await page.locator('.result').waitFor()
     const { body } = receiver.got.find(({ headers }) => headers['postoffice-test'] === 'true')
     assert.deepEqual(JSON.parse(body), { type: 'order.refunded', order: 7 })
-    await says(page, 'The endpoint’s filter excludes this type')
+    await says(page, 'A real event like this would not be sent, because the filter excludes it')
 })
 
 test('a link outlasts a failed request', async (t) => {
