@@ -187,7 +187,8 @@ static void begin_run(struct run *run)
     struct publisher_options *options = &run->options;
     publisher_options_init(options);
     options->ordering = PICK(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
-    options->max_in_flight = PICK(run, 4, 16, 16, 16, 64);
+    /* The default is not used up while requests take long; test_window_laws.c has its laws. */
+    options->max_in_flight = PICK(run, 4, 16, 16, 16, 65);
     options->max_attempts = PICK(run, 4, 100);
     /* Quick receivers with many requests would only cost processor time. */
     double least_ms = options->ordering == ORDERING_STRICT ? 20 : 10.0 * options->max_in_flight;
