@@ -12,6 +12,10 @@ struct publisher_activity {
     uint32_t in_flight;
     /* With `batch`, the messages in the requests in flight, without the first of each request. */
     uint32_t followers;
+    /* How many messages the publisher sends at once, if max_in_flight allows more; otherwise 0. */
+    uint32_t narrowed_to;
+    bool
+        has_long_jobs; /* It is narrowed because requests take long, and max_in_flight has its default. */
     bool awaits_handshake; /* A request waits until the node has time for its TLS handshake. */
     bool has_connected;    /* A request is in flight, and the last that tried has connected. */
     bool has_scaled;       /* Concurrent requests have not slowed the target down. */

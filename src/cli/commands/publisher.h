@@ -26,6 +26,8 @@ void publisher_show(const struct invocation *invocation, const json_t *data);
 /* Two more callbacks for client_ask(), in publisher_preview.c and message_request.c. */
 void publisher_show_preview(const struct invocation *invocation, const json_t *data);
 void message_show_request(const struct invocation *invocation, const json_t *data);
+/* Returns whether max_in_flight has its default, which depends on the other options. */
+bool publisher_has_default_in_flight(const json_t *publisher);
 /* Returns a new object with the options that differ from their defaults, without the target. */
 json_t *publisher_changed_options(const json_t *publisher);
 

@@ -1,4 +1,5 @@
 /* Prints a publisher for a person: in groups, and without what is empty or a default. */
+#include "http/json/request_body.h"
 #include "publisher.h"
 #include "src/cli/client/publisher_label.h"
 #include "src/cli/term/grid.h"
@@ -6,6 +7,7 @@
 #include "storage/model/options.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static const struct option_info *option_named(const char *name)
 {
@@ -31,6 +33,18 @@ static bool is_default(const struct option_info *option, const json_t *value)
            (json_is_integer(value) && json_integer_value(value) == option->standard);
 }
 
+bool publisher_has_default_in_flight(const json_t *publisher)
+{
+    struct arena arena = {0};
+    struct backend_publisher_create create;
+    char *text = json_tree_indented(publisher);
+    request_body_publisher(slice_text(text), &arena, &(struct problem){0}, &create);
+    bool is_same = create.options.max_in_flight == publisher_options_in_flight(&create.options);
+    free(text);
+    arena_close(&arena);
+    return is_same;
+}
+
 json_t *publisher_changed_options(const json_t *publisher)
 {
     json_t *changed = json_object();
@@ -42,6 +56,10 @@ json_t *publisher_changed_options(const json_t *publisher)
         if (option != NULL && option->type != OPTION_TARGET && !is_default(option, value))
             json_object_set(changed, name, value);
     }
+    if (publisher_has_default_in_flight(publisher))
+        json_object_del(changed, "max_in_flight");
+    else
+        json_object_set(changed, "max_in_flight", json_object_get(publisher, "max_in_flight"));
     return changed;
 }
 

@@ -67,7 +67,8 @@ bool breaker_probes_quickly(const struct breaker *breaker);
 void breaker_offer(struct breaker *breaker, const struct publisher_options *options,
                    bool has_untried);
 
-/* Notes a success. `others` is the number of requests that are still in flight. */
+/* Notes a success. The ramp ends at a window of `most`. `others` is the number of requests that are
+ * still in flight. */
 void breaker_succeeded(struct breaker *breaker, uint32_t most, uint32_t others, uint64_t now_ms);
 /* Notes a rejection or a 429, which ends the series of failures. `others` is the number of
  * requests that are still in flight. */

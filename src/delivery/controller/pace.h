@@ -69,8 +69,8 @@ struct paced_request {
     /* How many other messages were in flight when this request ended. Unlike `ahead`, it includes
      * messages that were sent later. */
     uint32_t others;
-    /* How many of the messages in `others` were sent before this request. It is set only if this
-     * request was refused. */
+    /* How many of the messages in `others` were sent before this request. It is set only if
+     * controller_needs_older() says so. */
     uint32_t older;
     /* More than half of the allowed messages were in flight when the request was sent. Only such a
      * request can raise that limit (window.h). */

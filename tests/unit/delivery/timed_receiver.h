@@ -5,7 +5,7 @@
 
 #include "storage/model/model.h"
 
-enum { TIMED_WORKERS_MAX = 16, TIMED_PLACES_MAX = 64, TIMED_ENDLESS = 9999 };
+enum { TIMED_WORKERS_MAX = 64, TIMED_PLACES_MAX = 64, TIMED_ENDLESS = 9999 };
 
 /* A limit of 0 is none. */
 struct timed_receiver {
@@ -14,6 +14,7 @@ struct timed_receiver {
     uint32_t jitter_ms;  /* A request reaches the token bucket up to so much later. */
     uint32_t timeout_ms; /* Of the sender. */
     uint16_t refusal;    /* The status beyond a limit. */
+    bool closes;         /* It closes the connection instead. */
     bool says_retry_after;
     uint32_t pause_seconds; /* The Retry-After of refusals that no limit has caused. */
     uint32_t gateway_ms;    /* A gateway answers 504 after this time, while the work goes on. */

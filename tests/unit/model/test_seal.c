@@ -303,6 +303,7 @@ static void test_sealed_options_are_frozen(void **state)
                                      .inbox = {.kind = INBOX_GITHUB, .secret = slice_text("sh")}}};
     union options publisher = defaults(&publisher_option_table);
     (void)state;
+    publisher.publisher.max_in_flight = 16;
     publisher.publisher.target = slice_text("http://h/");
     publisher.publisher.headers = slice_of("\1\0n\1\0v", 6);
     publisher.publisher.secret = slice_text("s");

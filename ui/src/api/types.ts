@@ -1749,7 +1749,7 @@ export interface components {
             batch?: "none" | "array" | "lines" | "" | null;
             /** @description Messages per request, for `batch`, Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
-            /** @description Maximum number of concurrent requests. Default: 16. */
+            /** @description Maximum number of concurrent requests. Default: 64. It is 16 with `at_most_once`, `batch` or Pub/Sub, and for customers. */
             max_in_flight?: number | null;
             /** @description The number of failures after which a message becomes a dead letter. Failures do not count while the target is unreachable or the circuit breaker is open, so set `expire_after_seconds` to give up on an abandoned endpoint. Default: 100. */
             max_attempts?: number | null;
@@ -1872,7 +1872,7 @@ export interface components {
             batch?: "none" | "array" | "lines" | "" | null;
             /** @description Messages per request, for `batch`, Pub/Sub and links. Default: 100. For a link it is 1000. */
             chunk_size?: number | null;
-            /** @description Maximum number of concurrent requests. Default: 16. */
+            /** @description Maximum number of concurrent requests. Default: 64. It is 16 with `at_most_once`, `batch` or Pub/Sub, and for customers. */
             max_in_flight?: number | null;
             /** @description The number of failures after which a message becomes a dead letter. Failures do not count while the target is unreachable or the circuit breaker is open, so set `expire_after_seconds` to give up on an abandoned endpoint. Default: 100. */
             max_attempts?: number | null;
