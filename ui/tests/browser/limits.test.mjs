@@ -33,7 +33,7 @@ test('a topic beyond its quota is called full, and not nearly full', async (t) =
     await says(page, 'This topic is full:')
     await page.goto('./')
     await says(page.locator('[data-kind^=topic_]'), /is full/)
-    assert.doesNotMatch(await page.locator('main').textContent(), /nearly/)
+    assert.doesNotMatch(await page.locator('main').textContent(), /nearly full/)
 })
 
 test('a replay says that it waits for space, and what it has missed', async (t) => {

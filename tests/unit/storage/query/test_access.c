@@ -410,6 +410,52 @@ static void test_each_difference_of_the_members_gets_one_row(void **)
     scene_end(&scene);
 }
 
+static void assert_tail(const struct encoder *out, const char *tail, size_t length)
+{
+    assert_memory_equal(out->data + out->length - length, tail, length);
+}
+
+static void test_the_members_and_the_topic_are_frozen(void **)
+{
+    struct encoder out = {};
+    struct global_row global = {.members = {2, {1, 0x0204}}};
+    global_row_encode(&out, &global);
+    assert_int_equal(out.length, 72 + 6 * 8 + 9);
+    assert_tail(&out, "\2\1\0\0\0\4\2\0\0", 9);
+    assert_int_equal(global_row_decode(encoder_slice(&out), &global), 0);
+    assert_int_equal(global.members.ids[1], 0x0204);
+    out.length = 0;
+    struct audit_row row = {.action = AUDIT_PUBLISHER_TRY, .topic = slice_text("t")};
+    audit_row_encode(&out, &row);
+    assert_int_equal(out.data[8], 25);
+    assert_int_equal(out.length, 17 + 7 * 4 + 1);
+    assert_tail(&out, "\1\0\0\0t", 5);
+    encoder_close(&out);
+}
+
+/* Members of the last release must write the same rows. */
+static void test_try_now_and_the_topic_wait_for_their_level(void **)
+{
+    for (uint32_t level = FEATURE_LEVEL_AUDIT_FACTS - 1; level <= FEATURE_LEVEL_AUDIT_FACTS;
+         level++) {
+        struct scene scene = {};
+        fixture_open_at(&scene.fixture, level);
+        make_topic(&scene, "orders");
+        struct command_publisher_create create = {.topic_id = 1,
+                                                  .options = fixture_publisher("http://h/")};
+        command_publisher_create_encode(&scene.entry, 1000, &create);
+        fixture_apply_one(&scene.fixture, &scene.entry);
+        command_pause_encode(&scene.entry, 1300, &(struct command_pause){.publisher_id = 1});
+        assert_int_equal(change(&scene, "boss").code, 0);
+        bool is_new = level == FEATURE_LEVEL_AUDIT_FACTS;
+        const struct audit_entry *entry = newest(
+            &scene, "boss", is_new ? "publisher.try-now" : "publisher.resume", "publisher/1");
+        assert_int_equal(entry->row.topic.length > 0, is_new);
+        assert_true(entry->topic.length > 0);
+        scene_end(&scene);
+    }
+}
+
 /* ---- Lists ---- */
 
 static void test_lists_are_filtered_and_paged(void **state)
@@ -558,6 +604,8 @@ int main(void)
         cmocka_unit_test(test_decisions_tell_states),
         cmocka_unit_test(test_replays_and_transfers),
         cmocka_unit_test(test_each_difference_of_the_members_gets_one_row),
+        cmocka_unit_test(test_the_members_and_the_topic_are_frozen),
+        cmocka_unit_test(test_try_now_and_the_topic_wait_for_their_level),
         cmocka_unit_test(test_lists_are_filtered_and_paged),
         cmocka_unit_test(test_reach),
         cmocka_unit_test(test_old_rows_go),
