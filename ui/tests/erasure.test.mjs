@@ -49,14 +49,14 @@ async function list(t) {
     t.mock.method(globalThis, 'fetch', async () => globalThis.Response.json({ data, next_cursor: null, complete: true }))
     source.onopen()
     const search = new Search({})
-    search.listen?.()
+    search.listen()
     t.after(() => search.stop())
     await search.look()
     const compare = () => {
         data = data.slice(-1)
         return search.again()
     }
-    return { compare, names: () => [...new Set(JSON.stringify(search.rows.value).match(/ada|grace/g))] }
+    return { search, compare, names: () => [...new Set(JSON.stringify(search.rows.value).match(/ada|grace/g))] }
 }
 
 for (const [name, happen] of Object.entries(erasures)) {
@@ -79,8 +79,9 @@ for (const [name, happen] of Object.entries(gaps)) {
 }
 
 test('a row that has only changed its state keeps its content', async (t) => {
-    const { compare, names } = await list(t)
+    const { search, compare } = await list(t)
+    const before = search.rows.value
     tell('erased', { topic: 'other' })
     await compare()
-    assert.deepEqual(names(), ['ada', 'grace'])
+    assert.deepEqual([search.rows.value, [...search.gone.value]], [before, [2]])
 })

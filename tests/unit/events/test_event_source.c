@@ -16,8 +16,8 @@ static char seen[4096];
 
 static void on_event(void *context, const struct backend_event *event)
 {
-    static const char *const types[] = {"topic", "publisher", "circuit",
-                                        "dead",  "messages",  "leader"};
+    static const char *const types[] = {"topic",    "publisher", "circuit", "dead",
+                                        "messages", "erased",    "leader"};
     size_t length = strlen(seen);
     (void)context;
     if (event->type == EVENT_STATS)
