@@ -8,8 +8,9 @@
 #include <sys/param.h>
 #include <xxhash.h>
 
-/* A shorter payload is parsed in less time than it takes to note its places. */
-enum { INDEXED_BYTES_MIN = 256 };
+/* A shorter payload is parsed in less time than it takes to note its places. Those of many short
+ * payloads would also overwrite each other before the next publisher has its turn. */
+enum { INDEXED_BYTES_MIN = 256, INDEXED_BYTES_A_POINTER = 64 };
 
 /* ---- The table ---- */
 
@@ -61,11 +62,11 @@ void filter_places_unref(struct filter_places *places)
     free(places);
 }
 
-/* A message's entries are neighbours, so that they do not overwrite each other. */
+/* The entries of consecutive messages are neighbours, so that they do not overwrite each other. */
 static struct entry *entry_of(const struct filter_index *index, uint64_t message_id,
                               uint32_t number)
 {
-    uint64_t first = XXH3_64bits_withSeed(&message_id, sizeof message_id, index->base);
+    uint64_t first = XXH3_64bits(&index->base, sizeof index->base) + message_id * index->count;
     return &index->places->entries[(first + number) % BOUND_INDEXED_PLACES];
 }
 
@@ -243,6 +244,11 @@ static bool look_up_places(struct search *search)
     return true;
 }
 
+static bool is_worth_noting(const struct filter_index *index, size_t length)
+{
+    return length >= MAX(INDEXED_BYTES_MIN, INDEXED_BYTES_A_POINTER * index->count);
+}
+
 /* Returns false if the filter must parse the payload itself. */
 static bool find_places(struct search *search)
 {
@@ -250,7 +256,7 @@ static bool find_places(struct search *search)
     search->count = 0;
     search->part_from = 0;
     search->part = payload->read == NULL ? payload->bytes : slice_of(NULL, 0);
-    return search->index != NULL && payload->bytes.length >= INDEXED_BYTES_MIN &&
+    return search->index != NULL && is_worth_noting(search->index, payload->bytes.length) &&
            number_below(search, 0, all_pointers(search->index)) &&
            (recall_places(search) || look_up_places(search));
 }

@@ -11,7 +11,7 @@ static void check_index(const struct filter *filter, struct slice attributes, st
                         bool matches)
 {
     static struct filter_places *places;
-    static char blanks[256];
+    static char blanks[2048]; /* Enough for the most pointers to be noted. */
     struct encoder padded = {};
     encoder_bytes(&padded, sent);
     encoder_bytes(&padded, slice_of(memset(blanks, ' ', sizeof blanks), sizeof blanks));

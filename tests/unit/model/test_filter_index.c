@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-enum { FILTERS = 40, MESSAGES = 50, ROUNDS = 30, FILLER = 300 };
+enum { FILTERS = 40, MESSAGES = 50, ROUNDS = 30, FILLER = 750 };
 
 #define PICK(list) slice_text((list)[random_below(&dice, sizeof(list) / sizeof *(list))])
 
@@ -174,23 +174,61 @@ static void test_a_payload_is_parsed_and_read_once(void **)
     assert_int_equal(passes_for(BOUND_INDEXED_POINTERS + 2, &reads), 3);
 }
 
+/* Publishers take turns to read a part of a backlog each. Looking up all pointers again for each of
+ * them would cost far more than having no index. */
+static void test_places_last_for_a_turn_or_are_not_noted(void **)
+{
+    static const size_t lengths[] = {300, 2000, 8000, 20000};
+    static char text[20001];
+    struct filter_places *places = filter_places_new();
+    for (uint32_t count = 4; count <= BOUND_INDEXED_POINTERS; count *= 4) {
+        struct filter_index *index = filter_index_new(places);
+        struct filter *filter = NULL;
+        for (uint32_t i = 0; i < count; i++) {
+            filter_unref(filter);
+            snprintf(text, sizeof text, "/%u", i);
+            filter = filter_of(slice_text(text), slice_text("1"));
+            filter_index_add(index, filter);
+        }
+        for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
+            snprintf(text, sizeof text, "[%*u]", (int)lengths[i] - 2, 1);
+            struct filter_payload payload = {.bytes = slice_text(text)};
+            size_t messages = BOUND_TURN_BYTES / lengths[i], kept = 0, noted = 0;
+            for (int turn = 0; turn < 2; turn++) {
+                kept = noted = 0;
+                for (size_t id = 0; id < messages; id++) {
+                    payload.id = i << 32 | id;
+                    payload.parsed = 0;
+                    noted += filter_index_prepare(index, filter, &payload) < lengths[i];
+                    kept += payload.parsed == 0 && noted > 0;
+                }
+            }
+            assert_int_equal(kept, noted);
+        }
+        filter_unref(filter);
+        filter_index_unref(index);
+    }
+    filter_places_unref(places);
+}
+
 /* More messages than the table holds, each with its value at another place. */
 static void test_overwritten_places_are_looked_up_again(void **)
 {
     struct filter_places *places = filter_places_new();
     struct filter_index *index = filter_index_new(places);
     struct filter *filter = filter_of(slice_text("/0"), slice_text("1"));
+    enum { COUNT = BOUND_INDEXED_PLACES + 1001 };
     char text[2 * FILLER];
     size_t parsed = 0;
     filter_index_add(index, filter);
-    for (uint32_t i = 0; i < 2 * BOUND_INDEXED_PLACES; i++) {
-        uint32_t id = i % BOUND_INDEXED_PLACES;
+    for (uint32_t i = 0; i < 2 * COUNT; i++) {
+        uint32_t id = i % COUNT;
         snprintf(text, sizeof text, "[%*u]", (int)(FILLER + id % 7), id % 2);
         assert_int_equal(
             matches(index, filter, id, &(struct stored){.whole = slice_text(text)}, &parsed),
             id % 2);
     }
-    assert_true(parsed > (size_t)BOUND_INDEXED_PLACES * (FILLER + 10));
+    assert_true(parsed > (size_t)COUNT * (FILLER + 10));
     filter_unref(filter);
     filter_index_unref(index);
     filter_places_unref(places);
@@ -201,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_results_are_those_of_a_filter_alone),
         cmocka_unit_test(test_a_payload_is_parsed_and_read_once),
+        cmocka_unit_test(test_places_last_for_a_turn_or_are_not_noted),
         cmocka_unit_test(test_overwritten_places_are_looked_up_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
