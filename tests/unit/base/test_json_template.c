@@ -1,6 +1,7 @@
 /* Templates and values from a seed, against a second implementation on jansson's trees. */
 #include "base/json_template.h"
 
+#include "base/bounds.h"
 #include "tests/random.h"
 
 #include <jansson.h>
@@ -143,6 +144,16 @@ static void test_values_keep_their_bytes(void **state)
     expect("\"{\\u007b/a}}\"", "{\"a\": 1}", "\"{\\u007b/a}}\"");
 }
 
+/* An envelope is one level deeper than the deepest payload. */
+static void test_the_deepest_payload_is_filled_in(void **)
+{
+    char values[2 * (BOUND_JSON_DEPTH + 1) + 1] = {};
+    memset(values, '[', BOUND_JSON_DEPTH + 1);
+    memset(values + BOUND_JSON_DEPTH + 1, ']', BOUND_JSON_DEPTH + 1);
+    expect("\"{{}}\"", values, values);
+    expect("[\"{{/0}}\"]", values, values);
+}
+
 static void test_a_fault_has_its_place(void **state)
 {
     static const char *const faulty[] = {"[1, x]",         "[ \"a{{/a\"]",
@@ -161,6 +172,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_template_and_any_values_give_json_of_its_shape),
         cmocka_unit_test(test_values_keep_their_bytes),
+        cmocka_unit_test(test_the_deepest_payload_is_filled_in),
         cmocka_unit_test(test_a_fault_has_its_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
