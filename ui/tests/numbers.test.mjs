@@ -77,3 +77,11 @@ test('status: points to the field of a payload', async () => {
     assert.match(parse('status:paid', friday, zone).faults[0]?.detail ?? '', /write \/status:paid/)
     assert.deepEqual(parse('status:503', friday, zone).faults, [])
 })
+
+test('a filter may yet exclude scheduled messages', async () => {
+    const { losses, verdict } = await load('words/losses.ts', 'words/verdict.ts')
+    for (const filter of [null, '{"attributes":{"type":"paid"}}']) {
+        const one = { filter, backlog: 0, scheduled: 3, dead: 0, ambiguous: 0, discarded: 0, filtered: 0, last_error: null, last_delivered_at: null, diagnosis: null }
+        for (const text of [losses(one), verdict(one, friday, zone, false).text]) assert.equal(/up to 3/i.test(text), filter !== null, text)
+    }
+})

@@ -73,6 +73,27 @@ def test_filtered_names_the_clause(node, receiver):
     assert "kind" in told["text"]
 
 
+@pytest.mark.parametrize("more", [{}, {"schedule_at": "2100-01-01T00:00:00Z"}])
+def test_a_waiting_message_says_whether_the_filter_will_exclude_it(node, receiver, more):
+    node.topic()
+    publisher = node.publisher(receiver.url, filter={"payload": {"/n": 1}}, active=False)["id"]
+    for number, clause in ((1, None), (2, "/payload/~1n")):
+        body = {"topic": "orders", "payload": {"n": number}, **more}
+        made = node.post("/api/messages", body).json()["id"]
+        told = wait_reason(node, made, publisher, "scheduled" if more else "paused")
+        assert told["details"].get("clause") == clause
+        assert ("filter will exclude" in told["text"]) == (clause is not None)
+
+
+def test_a_new_filter_does_not_exclude_what_is_being_retried(node, new_receiver):
+    node.topic()
+    publisher = node.publisher(new_receiver(fail(422)).url, seconds_retry=600)["id"]
+    made = node.publish(1)["id"]
+    wait_reason(node, made, publisher, "backing_off")
+    node.request("PATCH", f"/api/publishers/{publisher}", {"filter": {"payload": {"/n": 1}}})
+    assert "clause" not in wait_reason(node, made, publisher, "backing_off")["details"]
+
+
 def test_paused(node, receiver):
     node.topic()
     publisher = node.publisher(receiver.url)["id"]

@@ -2928,7 +2928,7 @@ export interface components {
                  * @description Number of messages before it.
                  */
                 ahead?: number;
-                /** @description The clause of the filter that does not match. */
+                /** @description The clause of the filter that does not match. A waiting message has one only if the filter will exclude it. */
                 clause?: string | null;
                 /** @description The reason that was given for the pause. */
                 pause_reason?: string | null;

@@ -39,7 +39,7 @@ function Entry(props: { entry: AuditEntry }) {
                 <td>
                     <Time at={entry.at} />
                 </td>
-                <td data-name="Who">
+                <td class="who" data-name="Who">
                     <bdi>{entry.who}</bdi>
                 </td>
                 <td class="wide">

@@ -230,7 +230,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
             )}
             <Field
                 label="The old secret stops working"
-                hint={isLast ? 'This is the last admin token, so it cannot stop at once. If it has leaked, create another admin token first.' : undefined}
+                hint={isLast ? 'This is the last admin token, so it cannot stop at once. If it has leaked, first create another admin token that never expires.' : undefined}
             >
                 <select
                     class="field"

@@ -128,3 +128,54 @@ test('a long type is whole on a phone, and a field is found without its slash', 
         assert.ok(await page.locator('td.event-type').evaluate(isWhole), String(width))
     }
 })
+
+test('a number in quotes is not found by its value, and the page says so', async (t) => {
+    const { publish, visit } = await topicWith('quoted', 200)
+    await publish({ price: '19.90' })
+    const page = await visit(t, 'messages')
+    const box = page.getByRole('combobox', { name: 'Search' })
+    for (const [text, wanted] of [['/price:19.9', 'type it exactly'], ['/price:19.90', '1 message is shown']]) {
+        await box.fill(text)
+        await box.press('Enter')
+        await says(page, wanted)
+    }
+})
+
+test('what a filter will exclude is not promised, by a message or by its topic', async (t) => {
+    const { publish, visit } = await topicWith('unwanted', 200, { active: false, filter: { payload: { '/paid': true } } })
+    await publish(1, { schedule_at: '2100-01-01T00:00:00Z' })
+    const page = await visit(t, `messages/${(await publish(2)).id}`)
+    await says(page, 'filter will exclude the message')
+    await says(page, 'to no current publisher')
+    assert.equal(await page.getByText('Waiting for').count(), 0)
+    await page.goto('topics/unwanted')
+    await press(page, 'Delete…')
+    await says(page, 'up to 1 waiting and up to 1 scheduled')
+})
+
+test('a message that is not there may never have existed', async (t) => {
+    const { cluster } = await node()
+    const page = await open(t, cluster.nodes[0].url, 'messages/999999', { expected: [/status of 404/] })
+    await says(page, 'There is no message')
+    assert.match(await page.locator('main').innerText(), /never have existed/)
+})
+
+test('a replay shows the end that was typed, and has nothing in flight without its publisher', async (t) => {
+    const { cluster, id, publish, has, visit } = await topicWith('ended', 200)
+    await publish(1)
+    await has('delivered', 1)
+    await cluster.api('POST', `/api/publishers/${id}/pause`, {})
+    const end = new Date(Date.now() + 1000)
+    const page = await visit(t, `publishers/${id}/replay`)
+    await until('the end has passed on the page’s clock', () => Date.now() > end.getTime() + 2000)
+    await page.getByLabel('Until').fill(end.toISOString())
+    await press(page, 'Count messages…')
+    await press(page, 'Send 1 again')
+    await until('it runs', async () => (await cluster.api('GET', `/api/replays?publisher=${id}`)).data.length === 1)
+    await cluster.api('DELETE', `/api/publishers/${id}`)
+    await page.goto('replays')
+    const row = page.locator('tbody tr').first()
+    await says(row, 'Cancelled after')
+    assert.match(await row.innerText(), /up to [^m]/)
+    assert.doesNotMatch(await row.innerText(), /in flight/)
+})
