@@ -14,11 +14,10 @@ struct publisher_options publisher_merge(const struct publisher_options *stored,
     options.target_is_secret |= options.type == PUBLISHER_HTTP && change->leaves_secrecy_open &&
                                 target_is_credential(options.target);
     /* The wide default does not outlast an option that makes it harmful. */
-    bool follows_default = !option_is_in(change->given, publisher_option_find("max_in_flight")) &&
-                           stored->max_in_flight == WIDE_IN_FLIGHT &&
-                           publisher_options_in_flight(stored) == WIDE_IN_FLIGHT;
-    if (change->resets_in_flight || follows_default)
-        options.max_in_flight = publisher_options_in_flight(&options);
+    options.has_wide_default &=
+        !option_is_in(change->given, publisher_option_find("max_in_flight"));
+    if (change->resets_in_flight || options.has_wide_default)
+        publisher_options_reset_in_flight(&options);
     options.had_batch |= stored->batch != BATCH_NONE && options.batch == BATCH_NONE;
     return options;
 }

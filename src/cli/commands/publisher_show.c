@@ -39,7 +39,10 @@ bool publisher_has_default_in_flight(const json_t *publisher)
     struct backend_publisher_create create;
     char *text = json_tree_indented(publisher);
     request_body_publisher(slice_text(text), &arena, &(struct problem){0}, &create);
-    bool is_same = create.options.max_in_flight == publisher_options_in_flight(&create.options);
+    uint32_t usual = publisher_options_in_flight(&create.options);
+    bool is_same = usual == WIDE_IN_FLIGHT
+                       ? json_is_true(json_object_get(publisher, "in_flight_is_default"))
+                       : create.options.max_in_flight == usual;
     free(text);
     arena_close(&arena);
     return is_same;
@@ -109,6 +112,7 @@ static void print_groups(const json_t *publisher)
                             json_sprintf("%s%lld", json_backlog_prefix(publisher),
                                          json_count_of(publisher, "backlog")));
     json_object_del(rest, "unexamined");
+    json_object_del(rest, "in_flight_is_default");
     json_object_del(rest, "active"); /* `state` says it. */
     json_object_foreach_safe(rest, next, name, value)
     {

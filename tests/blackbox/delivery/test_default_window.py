@@ -30,6 +30,11 @@ def windows(node):
     return [each["max_in_flight"] for each in node.get("/api/publishers").json()["data"]]
 
 
+def defaults(node):
+    listed = node.get("/api/publishers").json()["data"]
+    return [each["id"] for each in listed if each.get("in_flight_is_default")]
+
+
 def change(node, publisher, **options):
     answer = node.request("PATCH", f"/api/publishers/{publisher['id']}", options)
     assert answer.status == 200, answer
@@ -54,17 +59,18 @@ def test_an_export_keeps_each_value(node, new_node, tmp_path):
     node.topic()
     kinds = [{}, {"guarantee": "at_most_once"}, {"batch": "array"}]
     for number, options in enumerate(kinds):
-        for most in (16, 64):
+        for most in (16, 64, None):
             create(node, f"{number}/{most}", **options, max_in_flight=most)
     exported = json.loads(good(run_at(node, "export")))
     named = [each.get("max_in_flight") for each in exported["publishers"]]
-    assert named == [16, None] + [None, 64] * 2
+    assert named == [16, 64, None] + [None, 64, None] * 2
     good(apply(other, tmp_path, exported))
-    assert windows(other) == windows(node)
+    assert windows(other) == windows(node) and defaults(other) == defaults(node) == [3]
     assert "nothing to change" in good(apply(other, tmp_path, exported))
 
 
 def test_a_file_without_the_option_keeps_16_and_resets_the_rest(node, tmp_path):
+    wait_level(node)
     node.topic()
     entries = [{"topic": "orders", "target": f"https://a.example/{n}"} for n in range(4)]
     for number, most in enumerate((16, 32, 64, 64)):
@@ -73,8 +79,20 @@ def test_a_file_without_the_option_keeps_16_and_resets_the_rest(node, tmp_path):
     entries[3] |= {"guarantee": "at_most_once", "max_in_flight": 64}
     file = {**json.loads(good(run_at(node, "export"))), "publishers": entries}
     good(apply(node, tmp_path, file))
-    assert windows(node) == [16, 64, 16, 64]
+    assert windows(node) == [16, 64, 16, 64] and defaults(node) == [2]
     assert "nothing to change" in good(apply(node, tmp_path, file))
+
+
+def test_only_the_default_follows_the_other_options(node, tmp_path):
+    wait_level(node)
+    node.topic()
+    chosen, usual, edited = create(node, 1, max_in_flight=64), create(node, 2), create(node, 3)
+    assert change(node, edited, description="still") == 64 and defaults(node) == [2, 3]
+    assert [change(node, each, batch="array") for each in (chosen, usual)] == [64, 16]
+    file = json.loads(good(run_at(node, "export")))
+    file["publishers"][2]["max_in_flight"] = 64
+    good(apply(node, tmp_path, file))
+    assert defaults(node) == []
 
 
 def test_a_healthy_receiver_gets_64_at_once(node, new_receiver):
@@ -112,7 +130,7 @@ def test_a_small_receiver_is_slow_and_not_throttled(node, new_receiver):
     assert (state["state"], state["diagnosis"]["cause"]) == ("active", "slow")
 
 
-def test_long_jobs_get_16_at_once_until_another_value_is_chosen(node, new_receiver):
+def test_long_jobs_get_16_at_once_until_a_value_is_chosen(node, new_receiver):
     receiver = new_receiver(slow(1.1))
     node.topic()
     publisher = node.publisher(receiver.url, seconds_timeout=8)
@@ -120,5 +138,5 @@ def test_long_jobs_get_16_at_once_until_another_value_is_chosen(node, new_receiv
         node.publish_many(range(1000))
     advice_at(node, publisher["id"], "sends only 16 at once")
     assert receiver.most_in_flight == 16
-    change(node, publisher, max_in_flight=40)
+    change(node, publisher, max_in_flight=64)
     receiver.wait_for(lambda _: receiver.in_flight >= 40, "40 at once")

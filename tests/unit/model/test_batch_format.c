@@ -1,4 +1,4 @@
-/* The golden bytes of the option `batch`. Changing them breaks existing logs and stores. */
+/* The golden bytes of the option `batch` and of later ones. Changing them breaks existing logs and stores. */
 #include "command_samples.h"
 
 #include "base/memory.h"
@@ -16,13 +16,14 @@ static void expect_options_end_with(struct publisher_options options, struct sli
     struct command_publisher_update update = {.publisher_id = 1, .options = options};
     command_publisher_update_encode(&out, 1, &update);
     update.options.batch = BATCH_NONE;
-    update.options.had_batch = false;
+    update.options.had_batch = update.options.has_wide_default = false;
     command_publisher_update_encode(&plain, 1, &update);
     assert_int_equal(out.length, plain.length + golden.length);
     assert_memory_equal(out.data + plain.length, golden.data, golden.length);
     assert_int_equal(command_publisher_update_decode(first_command(&out).body, &update), 0);
     assert_int_equal(update.options.batch, options.batch);
     assert_int_equal(update.options.had_batch, options.had_batch);
+    assert_int_equal(update.options.has_wide_default, options.has_wide_default);
     encoder_close(&plain);
     encoder_close(&out);
 }
@@ -38,6 +39,9 @@ static void test_the_options_are_frozen(void **state)
     options.batch = BATCH_NONE;
     options.had_batch = true;
     expect_options_end_with(options, slice_of("\x35\0\1\0\0\0\1", 7));
+    options.had_batch = false;
+    options.has_wide_default = true;
+    expect_options_end_with(options, slice_of("\x36\0\1\0\0\0\1", 7));
 }
 
 static void test_the_outcome_of_a_halved_batch_is_frozen(void **state)

@@ -2108,6 +2108,8 @@ export interface components {
             chunk_size: number;
             /** Format: int64 */
             max_in_flight: number;
+            /** @description Present and true if `max_in_flight` is 64 because none was given. Long jobs then go 16 at once. */
+            in_flight_is_default?: boolean;
             /** Format: int64 */
             max_attempts: number;
             /** @enum {string} */

@@ -68,6 +68,8 @@ static struct run generate(uint64_t seed, enum trial_mutant mutant)
                                         .random = dice_bits(&dice)};
     if (run.kind != LONG_JOBS && dice_chance(&dice, 400))
         run.options.max_in_flight = spread(&dice, 20, 256);
+    else
+        publisher_options_reset_in_flight(&run.options);
     if (run.kind == WORKERS) {
         receiver->workers = spread(&dice, 1, 17);
         receiver->queue = TIMED_ENDLESS;
@@ -103,6 +105,7 @@ static struct seen observe(const struct run *run, uint32_t max_in_flight, enum t
     struct publisher_options options = run->options;
     struct trial trial;
     struct seen seen = {0};
+    options.has_wide_default &= max_in_flight == options.max_in_flight;
     options.max_in_flight = max_in_flight;
     trial_open(&trial, &options, run->receiver);
     trial.mutant = mutant;
@@ -210,6 +213,7 @@ static void begin(struct trial *trial, struct timed_receiver receiver)
 {
     struct publisher_options options;
     publisher_options_init(&options);
+    publisher_options_reset_in_flight(&options);
     trial_open(trial, &options, receiver);
 }
 
