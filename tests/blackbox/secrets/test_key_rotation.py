@@ -29,9 +29,8 @@ def looks(node, records):
     rows = [
         node.get(f"/api/{path}").json() for path in ("history?type=publisher", "history?type=topic")
     ]
-    audit = [
-        row for row in node.get("/api/audit").json()["data"] if row["action"] != "cluster.transfer"
-    ]
+    others = ("cluster.transfer", "cluster.backup")  # The tests cause these themselves.
+    audit = [row for row in node.get("/api/audit").json()["data"] if row["action"] not in others]
     return [each.headers["etag"] for each in answers], rows, audit
 
 
