@@ -1,6 +1,5 @@
 """A count claims no more than the node knows."""
 
-from node import wait_until
 from steps.cli import run_at
 from steps.upgrade import wait_level
 from terminal import run_on_terminal
@@ -38,7 +37,8 @@ def test_a_backlog_that_a_filter_has_not_examined_is_an_upper_bound(node, receiv
     assert node.request("PATCH", f"/api/publishers/{plain}", {"filter": PAID}).status == 200
     assert unexamined() == [20, 20]
     node.post(f"/api/publishers/{filtered}/resume")
-    wait_until(lambda: unexamined() == [0, 20], "the filter has examined all")
+    node.wait_backlog(filtered)
+    assert unexamined() == [0, 20]
 
 
 def test_a_deleted_topic_loses_each_scheduled_delivery_and_its_inbox(node, receiver):

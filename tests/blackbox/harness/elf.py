@@ -29,6 +29,7 @@ def assert_compiled_with_protection(symbols):
     """These leave no sure mark in the program, but gcc records its flags beside the symbols."""
     units = readelf("--debug-dump=info", "--dwarf-depth=1", symbols)
     commands = set(re.findall(r"DW_AT_producer.*(GNU C23 .*)", units))
+    commands = {flags for flags in commands if "-fbuilding-libgcc" not in flags}  # GCC's own.
     assert commands
     for flags in commands:
         assert "-fstack-protector-strong" in flags and "-fstack-clash-protection" in flags

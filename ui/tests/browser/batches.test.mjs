@@ -19,5 +19,6 @@ test('a publisher gets batches, and the form names an option that does not go wi
     await page.getByLabel('When it is not known whether a message arrived').selectOption('at_least_once')
     await press(page, 'Save')
     await says(page, 'up to 500 messages per request, as JSON lines')
+    await page.goto('about:blank')
     await cluster.api('DELETE', '/api/topics/batched?force=true')
 })
