@@ -51,11 +51,28 @@ static void keep_secrets(const struct publisher_options *stored, struct publishe
                       "value for another URL, method, ca_certificate or OAuth grant");
 }
 
+/* A new URL keeps of_customer, so an operator who moves the publisher to an own service is told
+ * how to take it over. `wanted` has faults. */
+static void offer_takeover(struct publisher_options wanted, const struct judge_context *context,
+                           struct problem *problem)
+{
+    struct problem others = {};
+    if (context->limited == ROLE_SUBSCRIBE ||
+        option_is_in(context->given, publisher_option_find("of_customer")))
+        return;
+    wanted.of_customer = CUSTOMER_NO;
+    context->backend->publisher_faults(context->backend->context, &wanted, context->arena, &others);
+    if (others.error_count == 0)
+        problem_field(problem, "of_customer",
+                      "allows only public addresses: if the URL is your own, also set it to no");
+}
+
 /* A stored value is never refused. But a new of_customer can forbid its address, which is a warning. */
 static void add_faults(const struct publisher_options *wanted, const struct judge_context *context,
                        struct problem *problem)
 {
     struct problem found = {0};
+    unsigned earlier = problem->error_count;
     context->backend->publisher_faults(context->backend->context, wanted, context->arena, &found);
     for (const struct problem_error *each = found.errors; each < found.errors + found.error_count;
          each++)
@@ -63,6 +80,8 @@ static void add_faults(const struct publisher_options *wanted, const struct judg
             problem_element(problem, each->field, each->element, each->text);
         else if (option_is_in(context->given, publisher_option_find("of_customer")))
             problem_advise(problem, each->field, each->text);
+    if (problem->error_count > earlier)
+        offer_takeover(*wanted, context, problem);
 }
 
 /* Most rules assume that the earlier ones hold, and so apply only while there is no error. */
