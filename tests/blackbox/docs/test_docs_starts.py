@@ -58,8 +58,9 @@ def test_webhooks_reach_a_receiver_and_a_laptop(machine):
     trust = "export POSTOFFICE_CA_FILE=$PWD/chain.pem CURL_CA_BUNDLE=$PWD/chain.pem\n"
     *variables, serve = go_public.splitlines()
     reader.type_all(trust, *variables)
-    machine.start(f". ./.variables; {serve} wait")
+    _, printed = machine.start(f". ./.variables; {serve} wait")
     reader.type("until postoffice health; do sleep 0.1; done")
+    assert printed() == "", "a node that logs to the terminal stops when the session is lost"
     reader.type_all(create, replace(play, **{"http://127.0.0.1:4000": "$POSTOFFICE_URL"}))
     wait_until(lambda: reader.received().count("Keep it simple") == 2, "it arrives over TLS")
 
