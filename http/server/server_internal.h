@@ -50,7 +50,6 @@ struct http_server {
     uint64_t refused_count;       /* Clients that were refused because the node was full. */
     uint64_t refused_logged;      /* The value of `refused_count` when refusals were last logged. */
     uint64_t refused_logged_ms;
-    bool unknown_owner_logged;
     uint32_t jobs;          /* The number of jobs that are running on libuv's threads. */
     size_t inflating_bytes; /* The memory for links' request bodies that are being decompressed. */
 

@@ -118,7 +118,7 @@ static struct encoder read_all(struct slice input, size_t most)
     FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
     sent = input;
     seen = (struct encoder){0};
-    threads_serve(threads, pair[1], (struct ip_address){0}, NULL, false, false);
+    threads_serve(threads, pair[1], (struct ip_address){0}, NULL, false, SOCKET_OWNER_FAMILIAR);
     while (input.length > 0 && turn(pair[0])) {
         if (ioctl(pair[0], SIOCOUTQ, &unread) != 0 || unread > 0)
             continue;

@@ -81,7 +81,7 @@ static void connect_client(uint8_t chosen, struct ssl_ctx_st *tls)
     client_fd = pair[0];
     received.length = 0;
     threads_serve(site->server->threads, pair[1], (struct ip_address){0}, tls, chosen & SPARE,
-                  false);
+                  SOCKET_OWNER_FAMILIAR);
 }
 
 /* Returns whether the client has received something. */

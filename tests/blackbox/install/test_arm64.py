@@ -22,6 +22,8 @@ FILTER = {"payload": {"/price": {"gte": 0.5}, "/name": {"contains": "é"}}}
 
 
 def member(number, *flags):
+    # qemu does not pass on the question of which user has connected.
+    flags = (*flags, "--no-auth-host=localhost")
     node = Node(*flags, "--compress", "--max-store-bytes=1GiB", "--shutdown-delay-seconds=0")
     if number == 3:
         node.binary = ROOT / "build-arm64" / "emulated"
