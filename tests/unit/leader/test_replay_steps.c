@@ -1,4 +1,5 @@
-/* The size of a replay's steps. Finds a step that takes more than a full store has left. */
+/* A replay's steps on a full store. Finds a step that takes more space than is left, and a replay
+ * that sends what a later discard has stopped. */
 #include "tests/unit/storage/story.h"
 
 #include "base/bounds.h"
@@ -45,10 +46,78 @@ static void test_a_step_on_a_full_store_fits_the_space_whatever_the_order(void *
     assert_int_equal(queued_by(ORDERING_STRICT, (struct maintenance_step){0}), LETTERS);
 }
 
+/* Takes steps until no replay can go on. */
+static void run_steps(struct story *story, struct maintenance_step step)
+{
+    step.now_ms = 2000;
+    do {
+        step.commands.length = 0;
+        assert_int_equal(
+            maintenance_find_replay(&step, story_look(story), story_arena(story), nullptr), 0);
+        if (step.commands.length > 0) {
+            encoder_bytes(&story->entry, encoder_slice(&step.commands));
+            assert_int_equal(story_tell(story).code, 0);
+        }
+    } while (step.commands.length > 0);
+    encoder_close(&step.commands);
+}
+
+/* Replays six delivered messages, and then starts the discard. Returns those that wait in the end,
+ * as a bit for each position. */
+static unsigned left_by(const struct command_replay_start *discard, struct maintenance_step first)
+{
+    const struct command_replay_start all = {
+        .publisher_id = 1, .from = 1, .upto = 6, .detailed = true};
+    struct story story;
+    unsigned waiting = 0;
+    story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
+    for (uint64_t position = 1; position <= 6; position++) {
+        story_publish(&story, &(int){(int)position % 2}, 1);
+        assert_int_equal(story_grant(&story, position, position, &position, 1, nullptr, 0), 0);
+        story_outcome(&story, 1500, position, DELIVERY_DELIVERED);
+    }
+    command_replay_start_encode(&story.entry, 2000, &all);
+    assert_int_equal(story_tell(&story).code, 0);
+    command_replay_start_encode(&story.entry, 2000, discard);
+    assert_int_equal(story_tell(&story).code, 0);
+    run_steps(&story, first);
+    run_steps(&story, (struct maintenance_step){});
+    for (unsigned id = 1; id <= 6; id++)
+        waiting |= story_delivery(&story, id).state == DELIVERY_RETRYING ? 1u << id : 0;
+    story_end(&story);
+    return waiting;
+}
+
+static void test_a_discard_stops_the_same_messages_if_the_replay_has_waited(void **state)
+{
+    const struct {
+        struct command_replay_start discard;
+        unsigned left;
+    } cases[] = {
+        {{.from = 1, .upto = 6}, 0},
+        {{.from = 3, .upto = 5}, 0b1000110},
+        {{.from = 1, .upto = 6, .request.key = fixture_key_text(0)}, 0b0101010},
+        {{.from = 1, .upto = 6, .request.states = 1u << DELIVERY_DEAD}, 0b1111110},
+        {{.from = 1, .upto = 6, .request.failure.status = 500}, 0b1111110},
+        {{.from = 1, .upto = 6, .filter = slice_text("{\"attributes\": {\"no\": \"such\"}}")},
+         0b1111110},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct command_replay_start discard = cases[i].discard;
+        discard.publisher_id = 1;
+        discard.detailed = true;
+        discard.request.action = REPLAY_DISCARD;
+        assert_int_equal(left_by(&discard, (struct maintenance_step){}), cases[i].left);
+        assert_int_equal(left_by(&discard, (struct maintenance_step){.held = true}), cases[i].left);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_step_on_a_full_store_fits_the_space_whatever_the_order),
+        cmocka_unit_test(test_a_discard_stops_the_same_messages_if_the_replay_has_waited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
