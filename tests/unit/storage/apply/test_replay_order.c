@@ -147,6 +147,28 @@ static void test_an_ambiguous_message_of_a_strict_replay_blocks_its_key_later(vo
     story_end(&story);
 }
 
+static void test_a_cancel_leaves_an_ambiguous_message_in_its_place(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        uint32_t level = i < 2 ? FEATURE_LEVEL_LATEST : FEATURE_LEVEL_LATEST - 1;
+        struct story story;
+        story_begin_at(&story, level, i % 2 ? ORDERING_STRICT : ORDERING_KEY, POISON_BLOCK);
+        settle(&story, 1, DELIVERY_AMBIGUOUS);
+        story_publish(&story, same, 1);
+        start(&story, 1);
+        step(&story, 1, &(uint64_t){1}, 1);
+        command_id_encode(&story.entry, COMMAND_REPLAY_CANCEL, 2000, 1);
+        assert_int_equal(story_tell(&story).count, 1);
+        step(&story, 1, &(uint64_t){1}, 1);
+        assert_int_equal(story_delivery(&story, 1).state, DELIVERY_AMBIGUOUS);
+        assert_int_equal(story_explain(&story, 2, 3000).blocking_position, i < 2 ? 1 : 0);
+        assert_int_equal(story_decide(&story, COMMAND_DISCARD, 4000, 1).count, 1);
+        assert_int_equal(story_explain(&story, 2, 5000).reason, REASON_QUEUED);
+        story_end(&story);
+    }
+}
+
 static void test_an_empty_step_ends_the_hold_and_takes_it_again(void **state)
 {
     const uint64_t next[] = {2};
@@ -288,6 +310,7 @@ int main(void)
         cmocka_unit_test(test_a_long_replay_adds_two_rows_to_the_index_of_keys),
         cmocka_unit_test(test_a_message_that_was_discarded_while_parked_passes_no_other),
         cmocka_unit_test(test_an_ambiguous_message_of_a_strict_replay_blocks_its_key_later),
+        cmocka_unit_test(test_a_cancel_leaves_an_ambiguous_message_in_its_place),
         cmocka_unit_test(test_an_empty_step_ends_the_hold_and_takes_it_again),
         cmocka_unit_test(test_a_repair_leaves_no_key_stuck_whose_first_delivery_is_lost),
         cmocka_unit_test(test_a_discarded_backlog_passes_nothing_that_was_parked_before_strict),
