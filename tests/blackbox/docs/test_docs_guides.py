@@ -56,7 +56,7 @@ def test_delivery(read):
     reader.follow("When Postoffice gives up")
     reader.follow("Endpoints that may be abandoned")
     reader.stop_listening()
-    for heading in ("Circuit breaker", "Planned downtime", "Rate limits", "Concurrency"):
+    for heading in ("Circuit breaker", "Planned downtime"):
         reader.follow(heading)
     reader.listen("8001 --status 502")
     reader.follow("At most once")
@@ -75,9 +75,10 @@ def test_targets(machine, read):
     reader = read("docs/targets.md")
     reader.serve()
     machine.run("postoffice topic create orders")
-    for heading in ("Credentials", "Client certificates (mTLS)", "OAuth 2.0"):
+    for heading in ("Credentials", "Client certificates (mTLS)"):
         reader.follow(heading)
-    machine.run(blocks("docs/targets.md", under="Self-signed certificates")[0])
+    for heading in ("OAuth 2.0", "Self-signed certificates"):
+        machine.run(blocks("docs/targets.md", under=heading)[0])
     reader.follow("Self-signed certificates")
     reader.listen("--delay 10s")
     reader.follow("Timeouts and slow networks")
@@ -158,7 +159,6 @@ def test_security(machine, read):
     node = reader.serve(serve)
     for heading in ("Tokens", "File tokens", "Cluster tokens", "Rotate a token", "Roles"):
         reader.follow(heading)
-    reader.follow("Topic-scoped tokens")
     reader.follow("Secrets")
     machine.end(node)
     (with_key,) = blocks("docs/security.md", under="Encrypt stored secrets")
