@@ -79,11 +79,37 @@ static void test_busy_publishers_let_the_others_have_their_turn(void **state)
     }
 }
 
+/* The crowd has one copy of its message, but counts it as often as would use up all memory. */
+static void test_a_crowd_with_slow_targets_does_not_narrow_another_topic(void **state)
+{
+    enum { IN_FLIGHT = 16, SMALL = 200 * 1000 };
+    static uint8_t payload[SMALL];
+    struct world *world = *state;
+    world->steady = true;
+    for (uint32_t id = 1; id <= CROWD; id++)
+        world_publisher(world, TOPIC, 1, 1);
+    uint32_t topic_id = world_topic(world);
+    uint32_t other = world_publisher(world, topic_id, IN_FLIGHT, 1);
+    world_publish(world, TOPIC, 1);
+    world_publish(world, topic_id, 1);
+    world_settle(world);
+    for (uint32_t id = 1; id <= other; id++)
+        world->receivers[id] = RECEIVER_HANGS;
+    publish_large(world, TOPIC, 1);
+    world_run_for(world, 1000);
+    assert_int_equal(least_sends(world), 2);
+    world->payload = slice_of(memset(payload, '1', SMALL), SMALL);
+    world_publish(world, topic_id, IN_FLIGHT);
+    world_run_for(world, 2000);
+    assert_int_equal(world->open[other], IN_FLIGHT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(test_messages_behind_a_failed_one_keep_no_memory_from_others, 1),
         WORLD_TEST(test_busy_publishers_let_the_others_have_their_turn, 2),
+        WORLD_TEST(test_a_crowd_with_slow_targets_does_not_narrow_another_topic, 3),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
