@@ -84,6 +84,30 @@ def test_a_replay_of_one_key_finds_its_scheduled_messages_too(node, receiver):
     assert all_items(receiver.arrived()[before:]) == sent
 
 
+def cpu_seconds(node):
+    lines = node.get("/metrics").body.decode().splitlines()
+    return next(float(each.split()[1]) for each in lines if each.startswith("process_cpu_seconds"))
+
+
+@pytest.mark.release_only("the sanitizer is too slow for so many")
+def test_the_check_for_outdated_messages_costs_little_after_an_outage(node, receiver):
+    """Each key has many messages that were not sent, and only another key's was delivered later."""
+    wait_level(node)
+    node.topic()
+    node.publisher(receiver.url, ordering="key", method="PUT", active=False)
+    for _ in range(4):
+        publish_lines(node, [{"payload": n, "key": f"k{n % 200}"} for n in range(10_000)])
+    wait_done(node, start_replay(node, action="discard", state="pending"))
+    node.publish_keyed("later", "other")
+    assert node.request("PATCH", "/api/publishers/1", {"active": True}).status == 200
+    node.wait_backlog(1)
+    assert node.request("PATCH", "/api/publishers/1", {"active": False}).status == 200
+    before = cpu_seconds(node)
+    start_replay(node, state="discarded")
+    node.wait_backlog(1, 40_000)
+    assert cpu_seconds(node) - before < 10 * before
+
+
 def test_a_replayed_dead_letter_blocks_only_until_it_expires(node, new_receiver):
     receiver = new_receiver(lambda request: Reply(422 if b"bad" in request.body else 200))
     wait_level(node)
