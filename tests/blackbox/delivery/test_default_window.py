@@ -93,6 +93,8 @@ def test_only_the_default_follows_the_other_options(node, tmp_path):
     file["publishers"][2]["max_in_flight"] = 64
     good(apply(node, tmp_path, file))
     assert defaults(node) == []
+    file["publishers"][2]["max_in_flight"] = "64"
+    assert "nothing to change" in good(apply(node, tmp_path, file))
 
 
 def test_a_healthy_receiver_gets_64_at_once(node, new_receiver):
