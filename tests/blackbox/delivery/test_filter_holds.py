@@ -84,6 +84,8 @@ def test_only_the_state_filtered_passes_it(node, receiver, publisher):
     assert got(receiver) == "abc"
     wrong = {"action": "discard", "apply_filter": True}
     assert "apply_filter" in node.post(f"/api/publishers/{publisher}/replay", wrong).errors
+    wrong = {"action": "discard", "force": True}
+    assert "force" in node.post(f"/api/publishers/{publisher}/replay", wrong).errors
 
 
 def test_a_retry_for_all_follows_each_filter(node, receiver, publisher, new_receiver):

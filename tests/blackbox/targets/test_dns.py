@@ -357,6 +357,21 @@ def test_a_customer_does_not_reach_what_the_vendor_may(server, new_receiver, req
     assert [each.path for each in internal.arrived()] == ["/own", "/vouched"]
 
 
+def test_a_link_local_record_is_no_stray_one_if_it_is_alone(server, receiver, request):
+    """A proxy would connect to it, so the node must refuse it first."""
+    server.addresses = {"alone.test": ["fe80::1"]}
+    vendor = server.make()
+    request.addfinalizer(vendor.remove)
+    request.addfinalizer(vendor.close)
+    vendor.flags += [f"--target-proxy=http://127.0.0.1:{receiver.port}"]
+    vendor.start().topic()
+    made = vendor.publisher("http://alone.test/", of_customer="yes")["id"]
+    vendor.publish(1)
+    wait_until(lambda: receiver.arrived() or vendor.publisher_state(made)["last_error"], "it tries")
+    assert not receiver.arrived()
+    assert vendor.publisher_state(made)["last_error"]["class"] == "policy"
+
+
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_stray_record_blocks_only_its_own_address(server, new_receiver, request, order):
     """The vendor has left a connection to the address that is forbidden to the customer."""

@@ -2,6 +2,8 @@
  * larger than a node accepts, so that a few publishers use up all of it. */
 #include "tests/unit/delivery/world.h"
 
+#include "src/delivery/scheduler/scheduler_internal.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -104,11 +106,47 @@ static void test_a_crowd_with_slow_targets_does_not_narrow_another_topic(void **
     assert_int_equal(world->open[other], IN_FLIGHT);
 }
 
+/* Each has a topic of its own, so that no message's cost is shared. */
+static void test_untried_publishers_get_the_last_loans_one_by_one(void **state)
+{
+    struct world *world = *state;
+    world->steady = true;
+    for (uint32_t id = 1; id <= CROWD; id++) {
+        uint32_t topic_id = world_topic(world);
+        world->receivers[world_publisher(world, topic_id, 1, 1)] = RECEIVER_HANGS;
+        world_update(world, id, &world->options[id]); /* A change counts as a sign of life. */
+    }
+    for (uint32_t id = 1; id <= CROWD / 2; id++)
+        publish_large(world, TOPIC + id, 1);
+    world_run_for(world, 1000);
+    uint32_t at_once = world->sends;
+    world_run_for(world, 10 * 1000);
+    assert_in_range(world->sends - at_once, 2, 4);
+}
+
+/* No read of open messages can be shorter, so a second one would only cost time. */
+static void test_open_messages_are_not_read_twice(void **state)
+{
+    struct world *world = *state;
+    struct feed_item items[2] = {};
+    const struct delivery_read read = {.kind = READ_OPEN,
+                                       .publisher_id = world_publisher(world, TOPIC, 2, 1),
+                                       .bytes = SIZE_MAX,
+                                       .items = items,
+                                       .item_count = 2};
+    items[0].message.payload.length = items[1].message.payload.length = (size_t)20 * BYTES;
+    assert_true(scheduler_affords_read(world->scheduler,
+                                       table_get(&world->scheduler->publishers, read.publisher_id),
+                                       &read, world->now_ms));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(test_messages_behind_a_failed_one_keep_no_memory_from_others, 1),
         WORLD_TEST(test_busy_publishers_let_the_others_have_their_turn, 2),
+        WORLD_TEST(test_untried_publishers_get_the_last_loans_one_by_one, 3),
+        WORLD_TEST(test_open_messages_are_not_read_twice, 4),
         WORLD_TEST(test_a_crowd_with_slow_targets_does_not_narrow_another_topic, 3),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
