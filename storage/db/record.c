@@ -338,6 +338,20 @@ int record_get_leaps(struct transaction *transaction, struct clock_leaps *ret_le
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
 }
 
+int record_get_short_hosts(struct transaction *transaction, struct encoder *list,
+                           struct error *error)
+{
+    struct slice key = slice_text(GLOBAL_KEY_SHORT_HOSTS);
+    struct slice content = {0};
+    int rc = record_get(transaction, DATABASE_GLOBAL, key, &content, error);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (content.length % sizeof(uint64_t) != 0)
+        return record_error(error, ERR_CORRUPT, DATABASE_GLOBAL, key);
+    encoder_bytes(list, content);
+    return 0;
+}
+
 int record_put(struct transaction *transaction, enum database database, struct slice key,
                struct slice content, struct error *error)
 {

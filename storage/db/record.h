@@ -37,6 +37,9 @@ int record_get_global(struct transaction *transaction, struct global_row *ret_ro
 int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, struct error *error);
 int record_get_leaps(struct transaction *transaction, struct clock_leaps *ret_leaps,
                      struct error *error);
+/* Appends the stored list of short_hosts.h. */
+int record_get_short_hosts(struct transaction *transaction, struct encoder *list,
+                           struct error *error);
 /* Reads the id spaces: those of a cluster that was restored, or the one in `row`. */
 int record_get_id_spaces(struct transaction *transaction, const struct global_row *row,
                          struct id_spaces *ret_spaces, struct error *error);

@@ -1,7 +1,6 @@
 /* Rules of src/delivery and of the store that can be switched off. The linker redirects calls to
  * these functions, as for the rules of raft/guard (guards.c). */
 #include "mutants.h"
-#include "short_hosts.h"
 
 #include "src/delivery/common/bucket.h"
 #include "src/delivery/pipeline/order.h"
@@ -61,8 +60,6 @@ struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view, uint64_t 
     mistaken.publisher.options = mistake(&view->publisher.options);
     if (mutant_now == MUTANT_LINK_MISSES_LOSS)
         mistaken.acknowledged = 0;
-    if (mutant_now == MUTANT_SHORT_HOST_FORGOTTEN)
-        mistaken.short_host = 0;
     return __real_pipeline_new(&mistaken, seed);
 }
 
@@ -164,10 +161,6 @@ void __wrap_command_outcomes_encode(struct encoder *out, uint64_t time_ms,
     static struct outcome list[OUTCOMES_AT_ONCE];
     struct command_outcomes wrong = *outcomes;
     wrong.outcomes = list;
-    if (mutant_now == MUTANT_SHORT_HOST_UNSTORED)
-        wrong.short_host = 0;
-    if (mutant_now == MUTANT_SHORT_HOST_EARLY && wrong.short_host == 0)
-        wrong.short_host = short_hosts_report(wrong.publisher_id, &outcomes->outcomes[0].attempt);
     for (uint32_t i = 0; i < outcomes->count; i++) {
         list[i] = outcomes->outcomes[i];
         if (mutant_now == MUTANT_OUTAGE_COUNTED && list[i].attempt.status == 0)

@@ -5,7 +5,6 @@
 #include "base/memory.h"
 #include "link.h"
 #include "node_reads.h"
-#include "short_hosts.h"
 #include "world.h"
 
 #include <stdlib.h>
@@ -74,7 +73,6 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     if (command_next(&rest, &decoded) == 0) {
         ledger_proposed(node->world->ledger, node, &decoded);
         pullers_proposed(node, &decoded);
-        short_hosts_check_proposal(node, &decoded);
     }
     if (mutate(node, command, token))
         return;
@@ -167,7 +165,6 @@ static void port_send(void *context, const struct delivery_send *send)
 {
     struct delivery_send wrong = *send;
     secrets_check_request(context, send->options);
-    short_hosts_check_request(context, send);
     if (mutant_now == MUTANT_REPLAY_UNMARKED)
         wrong.replay_id = 0;
     if (mutant_now == MUTANT_BATCH_APART)

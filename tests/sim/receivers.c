@@ -2,7 +2,6 @@
 
 #include "base/memory.h"
 #include "batches.h"
-#include "short_hosts.h"
 #include "trace.h"
 #include "world.h"
 
@@ -61,7 +60,6 @@ static void report(const struct request *request, enum target_end end, uint64_t 
             .end = end,
             .attempt = &request->attempt,
             .hold_until_ms = hold_until_ms,
-            .short_host = short_hosts_report(request->publisher_id, &request->attempt),
         };
         leadership_report(node->leadership, &result, node_wall_ms(node));
     }

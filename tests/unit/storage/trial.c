@@ -732,8 +732,6 @@ static void do_outcomes(struct trial *trial)
                                    .uncounted = below(trial, 5) == 0,
                                    .held = state == DELIVERY_RETRYING && below(trial, 3) == 0};
     }
-    if (trial->naive->has_level_14)
-        outcomes.short_host = trial->now_ms % 3;
     command_outcomes_encode(&trial->entry, trial->now_ms, &outcomes);
     expect(trial, naive_outcomes(trial->naive, &outcomes));
 }
