@@ -81,7 +81,7 @@ static void note_request(struct losses *losses, const struct applied *applied)
     const struct command_result *result = applied->result;
     if (result->code == ERR_NO_SPACE)
         losses_of(losses, result->topic_id)->refused_ms = applied->time_ms;
-    if (result->code == ERR_BUSY)
+    if (result->code == ERR_BUSY && result->topic_id == 0)
         losses->keys_refused_ms = applied->time_ms;
     if (result->code != 0 || result->count == 0)
         return;

@@ -60,6 +60,26 @@ static struct topic_state *full_topic(struct store *store, size_t first, size_t 
     return NULL;
 }
 
+/* Refuses the gathered messages if one would overtake a scheduled message that is due. */
+static int keep_after_due(struct store *store, const struct command *command, size_t first,
+                          struct command_result *result, struct error *error)
+{
+    const struct gathered *gathered = &store->gathered;
+    size_t i = first;
+    bool has_due = false;
+    while (i < gathered->count && gathered->notes[i].schedule_ms > store->global.clock_ms)
+        i++;
+    if (i == gathered->count)
+        return 0;
+    int rc =
+        schedule_has_due(store, gathered->notes[i].topic_id, command->time_ms, &has_due, error);
+    if (has_due) {
+        result->code = ERR_BUSY;
+        result->topic_id = gathered->notes[i].topic_id;
+    }
+    return rc;
+}
+
 /* ---- Ids and positions ---- */
 
 static void fresh_add(struct topic_state *topic, struct log_pair pair)
@@ -116,6 +136,8 @@ static int take(struct store *store, const struct command *command, struct comma
         return command_error(error, rc, "messages");
     size_t bytes = records.length;
     rc = gather_all(store, records, count, &result->code, error);
+    if (rc == 0 && result->code == 0 && (command->flags & COMMAND_AFTER_DUE) != 0)
+        rc = keep_after_due(store, command, before, result, error);
     if (rc != 0)
         return rc;
     struct topic_state *full = result->code == 0 ? full_topic(store, before, bytes, NULL) : NULL;

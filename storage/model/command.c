@@ -17,7 +17,7 @@ enum {
 static uint16_t flags_known(uint8_t type)
 {
     if (type == COMMAND_MESSAGES)
-        return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_LINKED;
+        return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_LINKED | COMMAND_AFTER_DUE;
     if (type == COMMAND_REPLAY_START)
         return COMMAND_KEYED | COMMAND_WINDOW | COMMAND_SIGNED;
     enum audit_action action;

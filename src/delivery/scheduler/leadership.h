@@ -105,8 +105,9 @@ struct scheduler_statistics leadership_statistics(const struct leadership *leade
 bool leadership_may_have_due(const struct leadership *leadership, uint32_t topic_id,
                              uint64_t by_ms);
 /* Releases the topic's scheduled messages that are due, so that new messages line up behind
- * them. Call it before proposing messages with the time `now_ms`. */
-void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);
+ * them. Call it before proposing messages with the time `now_ms`. Returns whether their command
+ * needs COMMAND_AFTER_DUE to keep an order, because more may be due than one entry releases. */
+bool leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);
 /* Proposes to take back the messages that are open for batches but not in flight, because apply
  * discards no open message. Call it just before proposing a discard. An id of 0 stands for any. */
 void leadership_expect_discard(struct leadership *leadership, uint32_t publisher_id,

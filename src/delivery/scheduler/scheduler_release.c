@@ -19,19 +19,24 @@ bool scheduler_may_have_due(const struct scheduler *scheduler, uint32_t topic_id
            releases_may_be_due(&scheduler->releases, topic_id, by_ms);
 }
 
-bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms)
+enum overtaking scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id,
+                                         uint64_t now_ms)
 {
     if (!scheduler_may_have_due(scheduler, topic_id, now_ms))
-        return false;
+        return OVERTAKING_NONE;
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     const struct delivery_publisher *publisher;
-    if (topic == NULL || topic->overtaken_ms == now_ms || topic->overdue_ms != 0)
-        return false;
+    if (topic == NULL)
+        return OVERTAKING_NONE;
+    if (topic->overtaken_ms == now_ms)
+        return topic->has_order ? OVERTAKING_RELEASING : OVERTAKING_NONE;
     topic->overtaken_ms = now_ms;
+    topic->has_order = false;
     LIST_FOREACH(publisher, &topic->publishers, link)
-    if (pipeline_options(publisher->pipeline)->ordering != ORDERING_NONE)
-        return true;
-    return false;
+    topic->has_order |= pipeline_options(publisher->pipeline)->ordering != ORDERING_NONE;
+    return !topic->has_order        ? OVERTAKING_NONE
+           : topic->overdue_ms != 0 ? OVERTAKING_RELEASING
+                                    : OVERTAKING_DUE;
 }
 
 void scheduler_overdue(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms)

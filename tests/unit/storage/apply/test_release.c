@@ -53,8 +53,42 @@ static void test_a_flood_is_released_in_steps(void **state)
     encoder_close(&entry);
 }
 
+static struct command_result publish_after_due(uint32_t topic_id, uint64_t now_ms,
+                                               uint64_t schedule_ms)
+{
+    const struct message message = {
+        .topic_id = topic_id, .schedule_ms = schedule_ms, .payload = slice_text("1")};
+    size_t begun = command_messages_begin(&entry, now_ms, 1);
+    message_encode(&entry, &message);
+    command_end(&entry, begun);
+    command_flag(&entry, begun, COMMAND_AFTER_DUE);
+    assert_int_equal(entry.data[begun + 2], 32); /* The flag is frozen. */
+    return fixture_apply_one(&fixture, &entry);
+}
+
+static void test_only_a_message_that_would_overtake_is_refused(void **)
+{
+    uint32_t small;
+    fixture_open(&fixture);
+    schedule(LARGE, "large", 1);
+    schedule(SMALL, "small", 0);
+    assert_int_equal(publish_after_due(LARGE, DUE - 1, 0).code, 0);
+    struct command_result refused = publish_after_due(LARGE, DUE, 0);
+    assert_true(refused.code == ERR_BUSY && refused.topic_id == LARGE);
+    assert_int_equal(publish_after_due(LARGE, DUE, DUE).code, ERR_BUSY);
+    assert_int_equal(publish_after_due(LARGE, DUE, DUE + 1).code, 0);
+    assert_int_equal(publish_after_due(SMALL, DUE, 0).code, 0);
+    assert_int_equal(release(RELEASE_MAX, &small), 1);
+    assert_int_equal(publish_after_due(LARGE, DUE, 0).code, 0);
+    fixture_close(&fixture);
+    encoder_close(&entry);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_flood_is_released_in_steps)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_flood_is_released_in_steps),
+        cmocka_unit_test(test_only_a_message_that_would_overtake_is_refused),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
