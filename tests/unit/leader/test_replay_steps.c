@@ -113,11 +113,43 @@ static void test_a_discard_stops_the_same_messages_if_the_replay_has_waited(void
     }
 }
 
+/* A discard may use more of a full store than a replay of dead letters. */
+static void test_a_discard_does_not_wait_for_dead_letters_that_lack_space(void **)
+{
+    struct command_replay_start start = {.publisher_id = 1,
+                                         .from = 1,
+                                         .upto = 3,
+                                         .detailed = true,
+                                         .request.states = 1u << DELIVERY_DEAD};
+    struct story story;
+    story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
+    for (uint64_t position = 1; position <= 3; position++) {
+        story_publish(&story, &(int){0}, 1);
+        assert_int_equal(story_grant(&story, position, position, &position, 1, nullptr, 0), 0);
+        story_outcome(&story, 1500, position, position < 3 ? DELIVERY_DEAD : DELIVERY_RETRYING);
+    }
+    command_replay_start_encode(&story.entry, 2000, &start);
+    assert_int_equal(story_tell(&story).code, 0);
+    start.from = 2;
+    start.request.action = REPLAY_DISCARD;
+    start.request.states = 1u << DELIVERY_RETRYING;
+    command_replay_start_encode(&story.entry, 2000, &start);
+    assert_int_equal(story_tell(&story).code, 0);
+    run_steps(&story,
+              (struct maintenance_step){.full = true, .left_bytes = BOUND_SPACE_DELIVERY_BYTES});
+    assert_int_equal(story_delivery(&story, 3).state, DELIVERY_DISCARDED);
+    run_steps(&story, (struct maintenance_step){});
+    assert_int_equal(story_delivery(&story, 1).state, DELIVERY_RETRYING);
+    assert_int_equal(story_delivery(&story, 2).state, DELIVERY_DEAD);
+    story_end(&story);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_step_on_a_full_store_fits_the_space_whatever_the_order),
         cmocka_unit_test(test_a_discard_stops_the_same_messages_if_the_replay_has_waited),
+        cmocka_unit_test(test_a_discard_does_not_wait_for_dead_letters_that_lack_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
