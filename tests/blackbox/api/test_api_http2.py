@@ -323,6 +323,17 @@ def test_a_bad_field_spoils_only_its_request(start, authority):
     assert client.ask("GET", "/livez", [("x-own", "b")]).status == 200
 
 
+def test_method_and_path_fit_a_request_line(start, authority):
+    client = Client(start(), authority)
+    for method in ("", "GET /", "G\tT", "GÉT"):
+        assert ":method" in client.ask(method, "/livez").json()["detail"]
+    for path in ("", "/a b", "/livez?verbose=a b", "/livez?verbose=a\tb"):
+        assert ":path" in client.ask("GET", path).json()["detail"]
+    assert client.ask("POST", "/api/messages?a b", JSON, message(1)).json()["code"] == "bad_request"
+    assert client.ask("M-SEARCH", "/livez").status == 405
+    assert client.ask("GET", "/livez?verbose=é%20[|]").status == 200
+
+
 def test_host_stands_for_a_missing_authority(start, authority):
     client = Client(start(), authority)
     client.head = lambda method, path: [(":method", method), (":scheme", "https"), (":path", path)]
