@@ -334,6 +334,17 @@ def test_method_and_path_fit_a_request_line(start, authority):
     assert client.ask("GET", "/livez?verbose=é%20[|]").status == 200
 
 
+def test_the_path_counts_as_part_of_the_header(start, authority):
+    """The table repeats the field, so the block is within the limit until it is decoded."""
+    client = Client(start(), authority)
+    encode = client.h2.encoder.encode
+    client.h2.encoder.encode = lambda fields: encode(fields, huffman=False)  # It takes minutes.
+    fields = [("x-long", "a" * 3000)] * 90
+    assert client.ask("GET", "/" + "a" * 100_000, fields).status == 404
+    assert "408 KiB" in client.ask("GET", "/" + "a" * 200_000, fields).json()["detail"]
+    client.sync()
+
+
 def test_host_stands_for_a_missing_authority(start, authority):
     client = Client(start(), authority)
     client.head = lambda method, path: [(":method", method), (":scheme", "https"), (":path", path)]
