@@ -4,6 +4,9 @@
 
 enum {
     SCHEDULES_PAGE = 256,
+    /* The steps that an overdue topic takes at once, because it refuses new messages meanwhile.
+     * They leave half of an entry's bound to other topics. */
+    OVERDUE_STEPS = RELEASE_ENTRY_MAX / RELEASE_MAX / 2,
     RELEASE_RETRY_MS = 500, /* After a read that failed. */
 };
 
@@ -116,7 +119,10 @@ void schedules_run(struct scheduler *scheduler, uint64_t now_ms)
     while ((topic_id = releases_take(&scheduler->releases, now_ms)) != 0) {
         struct command_release release = {
             .topic_id = topic_id, .upto_ms = now_ms, .count_max = RELEASE_MAX};
+        const struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
         command_release_encode(&scheduler->command, now_ms, &release);
+        for (int i = 1; topic != NULL && topic->overdue_ms != 0 && i < OVERDUE_STEPS; i++)
+            scheduler->port.propose(scheduler->port.context, encoder_slice(&scheduler->command), 0);
         scheduler->port.propose(scheduler->port.context, encoder_slice(&scheduler->command),
                                 (uint64_t)RELEASE_TOKENS << 32 | topic_id);
         scheduler->command.length = 0;
