@@ -17,6 +17,8 @@ void send_check_payload(const struct invocation *invocation, const char *payload
 /* The flags --attribute and --key. */
 extern const struct flag send_message_flags[];
 
+enum { SEND_RETRY_SECONDS = 60 }; /* The default of --retry-seconds. */
+
 /* The result of a request after its retries. */
 enum send_result {
     SENT,        /* The node answered with 2xx. */
