@@ -11,6 +11,10 @@
 
 #include <stdint.h>
 
+/* Why such a host has no addresses. */
+#define REACHED_HOST_ABSENT                                                                        \
+    "its search domain lacks it now; write it in full, or end it with a dot for the public name"
+
 /* Replaces the known hosts with the cluster's list. */
 void reached_hosts_load(struct slice list);
 bool reached_hosts_has(const char *host);

@@ -70,7 +70,7 @@ def wait_refusal(node):
         lambda: "search domain lacks it" in str(node.publisher_state(1)["last_error"]),
         "the public name is refused",
     )
-    assert node.post("/api/publishers/1/test", {}).json()["data"]["test"]["class"] != "ok"
+    assert node.post("/api/publishers/1/test", {}).json()["data"]["test"]["class"] == "dns"
     return message
 
 
@@ -152,6 +152,16 @@ def test_it_holds_for_an_origin_host(server, stranger_beside, new_node, request)
     node.topic(origin_host=f"http://orders.shop:{app.port}/messages/", recovery_enabled=True)
     wait_until(lambda: not app.kept, "the host is empty")
     wait_told(restart_without_service(node, server), "search domain lacks it")
+    assert not stranger.arrived()
+
+
+def test_a_node_that_tries_names_alone_first_finds_the_service(server, receivers, new_node):
+    service, stranger = receivers
+    node = new_node(prefix=server.prefix())
+    deliver_once(node, service)
+    node.kill()
+    node.prefix = [*server.prefix(), "env", "RES_OPTIONS=ndots:1"]
+    service.wait_messages([node.start().publish(2)["id"]])
     assert not stranger.arrived()
 
 
