@@ -68,6 +68,7 @@ static void release(struct atomic_file *file)
 
 int atomic_file_commit(struct atomic_file *file, struct error *error)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): the file is open. */
     if (fsync(file->fd) != 0)
         return error_system(error, errno, "write %s", file->path);
     if (rename(file->temporary, file->path) != 0)

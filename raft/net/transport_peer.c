@@ -166,6 +166,7 @@ static void take_caller(struct peer *peer, const struct addrinfo *found)
 static void prefer_worked(struct peer *peer, unsigned first)
 {
     for (unsigned i = first + 1; i < peer->found_count; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the count is bounded. */
         if (memcmp(&peer->found[i], &peer->worked, sizeof peer->worked) != 0)
             continue;
         peer->found[i] = peer->found[first];

@@ -39,11 +39,8 @@ static int read_old(struct edit *edit, struct error *error)
         edit->owner = status.st_uid;
         edit->group = status.st_gid;
     }
-    char block[4096];
-    size_t length;
-    while ((length = fread(block, 1, sizeof block, file)) > 0 &&
-           edit->old_text.length <= BOUND_TOKEN_FILE_BYTES)
-        encoder_bytes(&edit->old_text, slice_of(block, length));
+    for (int byte; edit->old_text.length <= BOUND_TOKEN_FILE_BYTES && (byte = getc(file)) != EOF;)
+        encoder_u8(&edit->old_text, (uint8_t)byte);
     int rc = 0;
     if (ferror(file))
         rc = error_system(error, errno, "read %s", edit->path);

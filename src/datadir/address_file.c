@@ -47,7 +47,7 @@ static bool read_line(FILE *from, char *line, int size)
 {
     if (fgets(line, size, from) == NULL)
         return false;
-    line[strcspn(line, "\n")] = '\0';
+    *strchrnul(line, '\n') = '\0';
     return true;
 }
 

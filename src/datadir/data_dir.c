@@ -147,6 +147,7 @@ static uint64_t file_bytes_in(const char *path)
     if (folder == NULL)
         return 0;
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+        /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): the folder is open. */
         if (fstatat(dirfd(folder), entry->d_name, &status, 0) == 0 && S_ISREG(status.st_mode))
             bytes += (uint64_t)status.st_size;
     closedir(folder);

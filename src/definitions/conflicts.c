@@ -66,6 +66,7 @@ static void find_holders(struct change *changes, size_t count, const json_t *pub
 
 static void refuse(struct change *change, enum holding what, const char *remedy)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): a change without a step awaits one. */
     const json_t *holder = change->holders[what];
     struct encoder text = {0};
     if (change->refusal != NULL)

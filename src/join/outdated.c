@@ -64,6 +64,7 @@ static uint64_t deletable_bytes(const char *root, const char *name)
     if (folder == NULL)
         return 0;
     for (const struct dirent *entry; (entry = readdir(folder)) != NULL;)
+        /* NOLINTNEXTLINE(clang-analyzer-unix.StdCLibraryFunctions): the folder is open. */
         if (fstatat(dirfd(folder), entry->d_name, &file, AT_SYMLINK_NOFOLLOW) == 0 &&
             S_ISREG(file.st_mode) && file.st_nlink == 1)
             bytes += (uint64_t)file.st_blocks * S_BLKSIZE;

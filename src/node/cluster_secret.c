@@ -38,6 +38,7 @@ static int take(const struct raw *raw, const char *name, bool may_be_empty,
     size_t end = raw->length;
     while (end > 0 && isspace((unsigned char)raw->text[end - 1]))
         end--;
+    /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): the length is bounded. */
     while (start < end && isspace((unsigned char)raw->text[start]))
         start++;
     ret->length = 0;

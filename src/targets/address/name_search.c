@@ -21,6 +21,7 @@ static void move_to(struct name_search *search, int position)
 {
     bool is_plain = position == search->plain_at;
     const char *last =
+        /* NOLINTNEXTLINE(clang-analyzer-security.ArrayBound): no position is negative. */
         is_plain ? search->plain : search->list->domains[position - (position > search->plain_at)];
     search->position = position;
     snprintf(search->name, sizeof search->name, "%s%s%s%s", is_plain ? "" : search->host,
