@@ -574,6 +574,13 @@ static void test_a_message_that_is_parked_during_a_read_is_unparked_once(void **
     assert_int_equal(run_seed(1002429267, TRIAL_ALL_RULES), 0);
 }
 
+/* Of their messages, 7 % always get 502, and 11 % always 404. */
+static void test_the_retries_of_bad_messages_do_not_narrow_a_wide_window(void **)
+{
+    assert_int_equal(run_seed(973989313, TRIAL_ALL_RULES), 0);
+    assert_int_equal(run_seed(973988598, TRIAL_ALL_RULES), 0);
+}
+
 static void test_each_law_breaks_without_its_rule(void **state)
 {
     static const enum trial_mutant mutants[] = {
@@ -615,6 +622,7 @@ int main(void)
         cmocka_unit_test(test_generated_bad_messages_stop_no_good_ones),
         cmocka_unit_test(test_bad_messages_stop_good_ones_without_either_rule),
         cmocka_unit_test(test_a_message_that_is_parked_during_a_read_is_unparked_once),
+        cmocka_unit_test(test_the_retries_of_bad_messages_do_not_narrow_a_wide_window),
         cmocka_unit_test(test_each_law_breaks_without_its_rule),
     };
     setvbuf(stdout, NULL, _IOLBF, 0);
