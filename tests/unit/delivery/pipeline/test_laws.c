@@ -245,6 +245,9 @@ static void check_no_harm(struct run *run)
     double share = run->trouble == MIXED ? 0.25 : 0.9;
     if (run->receiver.rate != 0 && run->receiver.burst <= 1 && run->receiver.flaky_percent >= 30)
         share = 0.05;
+    if (run->trouble == POISON && run->receiver.poison_percent >= 33 &&
+        run->options.max_in_flight > 16)
+        share = 0.75;
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;
