@@ -292,7 +292,9 @@ static void check_limit(struct run *run)
         tries = seconds / 30 * (run->options.max_in_flight + 10);
     double least = 0.9 * fmin(run->limit, offered) * seconds;
     /* A receiver that saves nothing up does not make good the time of a refused try. */
-    if (run->receiver.window_requests == 1 || (run->trouble == BUCKET && run->receiver.burst == 0))
+    bool has_no_burst =
+        run->receiver.window_requests == 1 || (run->trouble == BUCKET && run->receiver.burst == 0);
+    if (has_no_burst)
         least -= fmin(seconds / 10, least / 3);
     double wanted = 0;
     double one_by_one = 0;
@@ -313,7 +315,7 @@ static void check_limit(struct run *run)
     }
     /* Without a burst, it refuses the second of two requests, as a single worker does. That mistake
      * counts as a near miss. */
-    if (run->trouble == BUCKET && run->receiver.burst == 0 && delivered >= one_by_one)
+    if (has_no_burst && delivered >= one_by_one)
         wanted = fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
     /* An earlier trouble has switched throttling off. That too is a near miss, once it is over. */
     if (rests && !trial_pace_rests(&run->trial))
