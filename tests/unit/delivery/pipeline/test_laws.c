@@ -270,9 +270,12 @@ static void check_no_harm(struct run *run)
 static void check_diagnosis(struct run *run)
 {
     double before = run_for(run, MINUTE_MS).delivered / 60.0;
+    /* The named rate is counted from when the throttling began. */
+    bool was_named =
+        pipeline_statistics(run->trial.pipeline, run->trial.now_ms).paced_per_second > 0;
     double last = run_for(run, MINUTE_MS).delivered / 60.0;
     double named = pipeline_statistics(run->trial.pipeline, run->trial.now_ms).paced_per_second;
-    if (named == 0 || last < 0.1)
+    if (!was_named || named == 0 || last < 0.1)
         return;
     expect_at_most(run, RATE, named, 2 * fmax(last, (before + last) / 2));
     expect_at_most(run, RATE, fmin(last, (before + last) / 2) / 2, named);
