@@ -40,6 +40,7 @@ struct run {
     enum kind kind;
     struct publisher_options options;
     struct timed_receiver receiver;
+    struct past_attempts past;
     uint32_t earlier_ms; /* The receiver's time for a job at first; 0: it does not change. */
     uint32_t broken;     /* A bit for each law. */
 };
@@ -109,6 +110,7 @@ static struct seen observe(const struct run *run, uint32_t max_in_flight, enum t
     options.max_in_flight = max_in_flight;
     trial_open(&trial, &options, run->receiver);
     trial.mutant = mutant;
+    trial.past = run->past;
     if (run->earlier_ms != 0) {
         trial.receiver.work_ms = run->earlier_ms;
         seen.timed_out = trial_run(&trial, (uint64_t)SETTLE_TRIPS * run->earlier_ms).timed_out;
@@ -147,6 +149,19 @@ static void expect_at_most(struct run *run, enum law law, double value, double m
                receiver->flaky_percent);
 }
 
+/* Works off replayed messages, replayed dead letters, or retries that are no longer bad. */
+static void repeat_backlog(struct run *run, const struct seen *narrow)
+{
+    static const struct past_attempts pasts[] = {{.tried_ms = 1, .status = 200},
+                                                 {.tried_ms = 1, .status = 500},
+                                                 {.tried_ms = 1, .status = 422, .failed = true},
+                                                 {.tried_ms = 1, .status = 500, .failed = true}};
+    run->past = pasts[run->seed % (sizeof pasts / sizeof *pasts)];
+    struct seen wide = observe(run, run->options.max_in_flight, run->mutant);
+    expect_at_most(run, MOVES, 0.9 * narrow->delivered - sqrt(narrow->delivered), wide.delivered);
+    expect_at_most(run, FAILURES, wide.failed, 0.1 * wide.delivered);
+}
+
 /* Returns a bit for each law that is broken. */
 static uint32_t run_seed(uint64_t seed, enum trial_mutant mutant)
 {
@@ -172,8 +187,10 @@ static uint32_t run_seed(uint64_t seed, enum trial_mutant mutant)
                        fmax(2.5 * NARROW_IN_FLIGHT * MAX(run.earlier_ms, receiver->work_ms) /
                                 receiver->work_ms,
                             150.0 * receiver->workers / receiver->work_ms));
-    if (run.kind == POOL || run.kind == CLOSING_POOL)
+    if (run.kind == POOL || run.kind == CLOSING_POOL) {
         expect_at_most(&run, FAILURES, wide.failed, 0.1 * wide.delivered);
+        repeat_backlog(&run, &narrow);
+    }
     return run.broken;
 }
 
