@@ -142,6 +142,16 @@ def test_it_holds_for_a_proxy(server, stranger_beside, receiver, new_node, reque
     assert not stranger.arrived()
 
 
+def test_an_absent_host_is_not_left_to_a_proxy(server, receivers, new_node, request):
+    proxy = ForwardProxy().up()
+    request.addfinalizer(proxy.down)
+    node = new_node(prefix=server.prefix())
+    deliver_once(node, receivers[0])
+    node.flags.append(f"--target-proxy={proxy.url}")
+    wait_refusal(restart_without_service(node, server))
+    assert not proxy.seen
+
+
 def test_it_holds_for_an_origin_host(server, stranger_beside, new_node, request):
     app = OriginHost().up()
     request.addfinalizer(app.down)
