@@ -11,7 +11,7 @@ from node import run_program, wait_until
 from receiver import Reply
 from steps.api import metric
 from steps.clustering import join
-from steps.storage import REPAIRED, scrubbed, start_damaged, wait_repaired
+from steps.storage import REPAIRED, start_damaged, wait_repaired, wait_scrubbed
 from store_file import damage, records
 from test_damage import listed
 
@@ -27,7 +27,7 @@ def damage_running(node, *what, **where):
     """The node runs on until restart_until_repaired(), also if a background scan finds the damage.
     It restarts by itself only when it can write its note."""
     (node.directory / "damage").mkdir()
-    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    wait_scrubbed(node)
     node.get("/api/messages?limit=1")  # Ends the transaction, which may hold a sound copy.
     damage(node, *what, **where)
 
@@ -100,7 +100,7 @@ def test_a_run_with_another_topic_in_its_key_is_not_skipped(node, receiver, bits
     node.topic()
     for _ in range(3):
         node.publish_many(range(100))
-    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    wait_scrubbed(node)
     node.get("/api/messages?limit=1")
     damage(node, "log", 1, key_byte=3, bits=bits)
     node.publisher(receiver.url)
@@ -138,7 +138,7 @@ def test_an_entry_that_met_damage_is_applied_after_the_repair(node, new_receiver
     node.publisher(new_receiver(lambda _: Reply(500)).url, ordering="key", max_attempts=1000)
     node.wait_state(node.publish_keyed(1, "a"), "retrying")
     pause(node)
-    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    wait_scrubbed(node)
     node.get("/api/messages?limit=1")
     damage(node, "bkey")
     last = node.publish("last")["id"]

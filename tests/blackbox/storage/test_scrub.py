@@ -12,14 +12,14 @@ import pytest
 from node import PATIENCE, wait_until
 from steps.api import metric
 from steps.check import flip
-from steps.storage import scrubbed
+from steps.storage import wait_scrubbed
 
 pytestmark = pytest.mark.on_disk
 
 
 def test_a_sound_store(node):
     node.topic()
-    wait_until(lambda: scrubbed(node), "all records were verified")
+    wait_scrubbed(node)
     assert metric(node, "postoffice_scrub_errors_total") == 0
     assert metric(node, "postoffice_scrub_read_bytes_total") > 0
 
