@@ -152,10 +152,12 @@ static void expect_at_most(struct run *run, enum law law, double value, double m
 /* Works off replayed messages, replayed dead letters, or retries that are no longer bad. */
 static void repeat_backlog(struct run *run, const struct seen *narrow)
 {
-    static const struct past_attempts pasts[] = {{.tried_ms = 1, .status = 200},
-                                                 {.tried_ms = 1, .status = 500},
-                                                 {.tried_ms = 1, .status = 422, .failed = true},
-                                                 {.tried_ms = 1, .status = 500, .failed = true}};
+    static const struct past_attempts pasts[] = {
+        {.tried_ms = 1, .status = 200},
+        {.tried_ms = 1, .status = 500},
+        {.tried_ms = 1, .status = 422, .failed = true},
+        {.tried_ms = 1, .status = 500, .failed = true},
+        {.tried_ms = 1, .status = 503, .holds = 1, .failed = true}};
     run->past = pasts[run->seed % (sizeof pasts / sizeof *pasts)];
     struct seen wide = observe(run, run->options.max_in_flight, run->mutant);
     expect_at_most(run, MOVES, 0.9 * narrow->delivered - sqrt(narrow->delivered), wide.delivered);

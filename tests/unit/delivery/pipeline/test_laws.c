@@ -582,11 +582,12 @@ static void test_a_message_that_is_parked_during_a_read_is_unparked_once(void **
     assert_int_equal(run_seed(1002429267, TRIAL_ALL_RULES), 0);
 }
 
-/* Of their messages, 7 % always get 502, and 11 % always 404. */
+/* Of their messages, 7 % always get 502, 11 % always 404, and 25 % always 500 behind a rate limit. */
 static void test_the_retries_of_bad_messages_do_not_narrow_a_wide_window(void **)
 {
     assert_int_equal(run_seed(973989313, TRIAL_ALL_RULES), 0);
     assert_int_equal(run_seed(973988598, TRIAL_ALL_RULES), 0);
+    assert_int_equal(run_seed(973994994, TRIAL_ALL_RULES), 0);
 }
 
 static void test_each_law_breaks_without_its_rule(void **state)
