@@ -45,7 +45,7 @@ ENV PATH=/usr/local/bin \
     POSTOFFICE_LOG_FORMAT=json
 LABEL org.opencontainers.image.title="Postoffice" \
     org.opencontainers.image.description="Stores messages safely and delivers them to their targets" \
-    org.opencontainers.image.version="3.0.0" \
+    org.opencontainers.image.version="4.0.0" \
     org.opencontainers.image.licenses="Apache-2.0"
 ENTRYPOINT ["postoffice"]
 CMD ["serve"]

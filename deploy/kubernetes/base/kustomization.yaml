@@ -11,5 +11,5 @@ labels:
   - pairs: {app.kubernetes.io/name: postoffice}
     includeSelectors: true
 images:
-  - {name: postoffice, newTag: 3.0.0}
+  - {name: postoffice, newTag: 4.0.0}
 configurations: [references.yaml]
