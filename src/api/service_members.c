@@ -15,7 +15,6 @@ struct member_change {
     enum command_type type;
     uint32_t node_id; /* The member's id; 0: any member, or not known yet. */
     char address[MEMBER_ADDRESS_SIZE];
-    bool is_recorded; /* The audit log has the attempt, as below FEATURE_LEVEL_AUDIT_FACTS. */
     struct author author;
     uint32_t repeated; /* The deliveries that a transfer has left in flight. */
     struct arena kept; /* The author's texts. */
@@ -87,7 +86,7 @@ static void on_handed_over(void *context, int code, uint32_t open)
 {
     struct member_change *change = context;
     change->repeated = open;
-    if (code == 0 && !change->is_recorded)
+    if (code == 0)
         service_note_transfer(change->service, &change->author,
                               cluster_leader_id(change->service->parts.cluster), on_noted, change);
     else if (code == ERR_NOT_FOUND)
@@ -174,9 +173,10 @@ static void remove_leader(struct member_change *change)
 
 /* ---- The operations ---- */
 
-static void carry_out(struct member_change *change)
+static void carry_out(struct member_change *change, enum command_type type)
 {
     const struct service_parts *parts = &change->service->parts;
+    change->type = type;
     if (change->type == COMMAND_TRANSFER) {
         int rc = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
         if (rc != 0)
@@ -192,30 +192,6 @@ static void carry_out(struct member_change *change)
         refuse(change, rc, NULL, NULL);
 }
 
-static void on_recorded(void *context, uint64_t, int code, uint64_t, const struct command_result *)
-{
-    if (code == 0)
-        carry_out(context);
-    else
-        answer(context, code, NULL, NULL);
-}
-
-/* While older members can lead, the outcome cannot be recorded. So the attempt is, beforehand. */
-static void begin(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
-{
-    struct proposer *proposer = change->service->parts.proposer;
-    const struct command_transfer command = {.from = from, .to = to};
-    change->type = type;
-    if (service_next_level(change->service) >= FEATURE_LEVEL_AUDIT_FACTS) {
-        carry_out(change);
-        return;
-    }
-    change->is_recorded = true;
-    command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(), &command);
-    proposer_sign(proposer, &change->author);
-    proposer_end(proposer, on_recorded, change, change->ticket);
-}
-
 void service_transfer(void *context, uint64_t ticket, uint32_t to)
 {
     struct service *service = context;
@@ -226,7 +202,7 @@ void service_transfer(void *context, uint64_t ticket, uint32_t to)
     if (rc != 0)
         refuse_transfer(change, rc);
     else
-        begin(change, COMMAND_TRANSFER, service->parts.node_id, to);
+        carry_out(change, COMMAND_TRANSFER);
 }
 
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
@@ -241,7 +217,7 @@ void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
     else if (node_id == service->parts.node_id)
         remove_leader(change);
     else
-        begin(change, COMMAND_MEMBER_REMOVE, node_id, 0);
+        carry_out(change, COMMAND_MEMBER_REMOVE);
 }
 
 void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct slice address)
@@ -258,5 +234,5 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct
     else if (find_member(service, node_id, NULL) != 0)
         refuse(change, ERR_EXISTS, "id", NULL);
     else
-        begin(change, COMMAND_MEMBER_ADD, 0, node_id);
+        carry_out(change, COMMAND_MEMBER_ADD);
 }

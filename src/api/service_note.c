@@ -41,8 +41,7 @@ int service_take_note(struct service *service, struct slice note, proposal_done 
         command_transfer_decode(command.body, &nodes) != 0)
         return ERR_INVALID;
     /* A write could meet the damage, and end a node whose last backup is being taken. */
-    if (service_change_check(service) != 0 || service->parts.damage[0] != '\0' ||
-        service_next_level(service) < FEATURE_LEVEL_AUDIT_FACTS)
+    if (service_change_check(service) != 0 || service->parts.damage[0] != '\0')
         return ERR_UNAVAILABLE;
     /* Only the leader's clock may set the log's. */
     command_transfer_encode(proposer_begin(proposer), command.type, clock_wall_ms(), &nodes);
@@ -135,8 +134,7 @@ void service_note_transfer(struct service *service, const struct author *author,
 
 void service_note_backup(struct service *service)
 {
-    if (service_next_level(service) >= FEATURE_LEVEL_AUDIT_FACTS &&
-        service->note_count < BOUND_AUDIT_NOTES)
+    if (service->note_count < BOUND_AUDIT_NOTES)
         note_new(service, COMMAND_BACKUP, 0, &service->author, BACKUP_WAIT_MS);
 }
 
@@ -149,8 +147,7 @@ bool service_report_members(struct service *service, uint32_t asked_id, const st
     if (service_change_check(service) != 0)
         return false;
     uint64_t index = cluster_committed_configuration(service->parts.cluster);
-    if (index == 0 || index == service->members_reported ||
-        service_next_level(service) < FEATURE_LEVEL_AUDIT_FACTS)
+    if (index == 0 || index == service->members_reported)
         return false;
     struct cluster_member members[BOUND_MEMBERS];
     struct command_members report = {.asked_id = asked_id};

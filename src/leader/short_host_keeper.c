@@ -24,8 +24,6 @@ void short_host_keeper_turn(struct short_host_keeper *keeper)
     if (!keeper->is_loaded)
         reached_hosts_load(catalog_short_hosts(keeper->catalog));
     keeper->is_loaded = true;
-    if (catalog_identity(keeper->catalog)->level < FEATURE_LEVEL_SHORT_HOST)
-        return;
     while (proposer_check(keeper->proposer, 0) == 0 && reached_hosts_take(&hash)) {
         command_short_host_encode(proposer_begin(keeper->proposer), clock_wall_ms(), &hash);
         proposer_end(keeper->proposer, on_proposed, keeper, 0);

@@ -6,14 +6,14 @@ import pytest
 from cluster import Cluster
 from forward_proxy import ForwardProxy
 from name_server import NameServer, why_not
-from node import BINARY, run_program, wait_until
+from node import wait_until
 from origin_host import OriginHost
 from receiver import Reply, ok
 from steps.access import patch
 from steps.api import wait_told
 from steps.storage import backup, restore
 from steps.targets import CLIENT, SECRET, TokenServer
-from steps.upgrade import level, needs_released, released, wait_level
+from steps.upgrade import wait_level
 
 pytestmark = [pytest.mark.libraries]
 
@@ -187,25 +187,3 @@ def test_a_host_that_only_fails_in_a_search_domain_is_not_kept(server, receivers
     wait_until(lambda: node.publisher_state(1)["last_error"], "an attempt has failed")
     restart_without_service(node, server)
     public.wait_messages([message])
-
-
-@needs_released
-def test_a_host_is_stored_only_once_a_held_level_is_released(server, receivers, new_node):
-    service, stranger = receivers
-    node = new_node(prefix=server.prefix(), start=False)
-    node.binary = released("2.0.0")
-    node.start()
-    wait_until(lambda: level(node) == 13, "the released program has its level")
-    node.topic("postoffice.hold-level")
-    node.topic()
-    node.publisher(f"http://orders.shop:{service.port}/", seconds_retry=1)
-    for program in BINARY, released("2.0.0"), BINARY:
-        assert node.stop() == 0
-        node.binary = program
-        node.start().publish(1)
-        node.wait_backlog(1)
-    assert run_program("cluster", "release-level", f"--url={node.url}").returncode == 0
-    wait_level(node)
-    node.topic("later")
-    wait_refusal(restart_without_service(node, server))
-    assert not stranger.arrived()

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: postoffice
 description: Stores messages safely and delivers them to their targets
-version: 2.0.0
-appVersion: 2.0.0
+version: 3.0.0
+appVersion: 3.0.0
