@@ -238,6 +238,9 @@ struct leadership *node_leadership_new(struct node *node)
         .clock_us = port_clock_us,
         .random = port_random,
     };
-    const struct leadership_options options = {.node_id = node->id, .sends_max = 40};
+    /* Some worlds have so low a limit that their publishers compete for it, and the others a node's. */
+    bool is_tight = !node->world->options.is_scene && node->world->options.seed % 7 < 3;
+    const struct leadership_options options = {.node_id = node->id,
+                                               .sends_max = is_tight ? 40 : 8192};
     return leadership_new(&port, &options, node->catalog);
 }

@@ -86,8 +86,6 @@ static struct world *begin(const struct sim_options *options, struct sim_result 
     world->clients.still = true;
     clients_start(world);
     AWAIT(world, is_ready(world));
-    publisher_spec.max_in_flight = 4;
-    publisher_spec.max_attempts = 200;
     *spec_of(world) = publisher_spec;
     world->clients.publishers_made = 1;
     order(world, (struct client){.action = ACTION_TOPIC});
@@ -208,6 +206,40 @@ void scene_replay_of_discarded(const struct sim_options *options, struct sim_res
     end(world);
 }
 
+/* ---- Bounded work ---- */
+
+/* Begins with a paused publisher, whose replay has queued many messages of one key. */
+static struct world *begin_queued(const struct sim_options *options, struct sim_result *ret,
+                                  enum ordering ordering)
+{
+    enum { QUEUED = 120 };
+    struct world *world = begin(options, ret, (struct publisher_spec){.ordering = ordering});
+    for (int i = 0; i < QUEUED / BATCH_COUNT_MAX; i++)
+        publish(world, BATCH_COUNT_MAX);
+    AWAIT(world, is_in(world, QUEUED, MODEL_DELIVERED));
+    order(world, (struct client){.action = ACTION_PAUSE});
+    replay(world);
+    AWAIT(world, is_in(world, QUEUED, MODEL_WAITING));
+    return world;
+}
+
+/* Each delivery gives up its turn and takes it again, so it changes far more rows than most do. */
+void scene_retried_replay(const struct sim_options *options, struct sim_result *ret)
+{
+    struct world *world = begin_queued(options, ret, ORDERING_KEY);
+    order(world, (struct client){.action = ACTION_RETRY_ALL, .state = DELIVERY_RETRYING});
+    end(world);
+}
+
+/* One step gives all of them their places. */
+void scene_new_order(const struct sim_options *options, struct sim_result *ret)
+{
+    struct world *world = begin_queued(options, ret, ORDERING_NONE);
+    spec_of(world)->ordering = ORDERING_KEY;
+    order(world, (struct client){.action = ACTION_UPDATE});
+    end(world);
+}
+
 /* ---- Progress ---- */
 
 static void discard_at_once(struct world *world, uint64_t id)
@@ -239,6 +271,22 @@ void scene_busy_neighbour(const struct sim_options *options, struct sim_result *
     }
     if (!is_in(world, NEW, MODEL_OPEN) && !is_in(world, NEW, MODEL_DELIVERED))
         oracle_violate(world, "a healthy key waits for the decisions about another");
+    end(world);
+}
+
+/* Random runs seldom have the backlog that fills the default window. The leader dies when it is full. */
+void scene_wide_window(const struct sim_options *options, struct sim_result *ret)
+{
+    struct world *world = begin(options, ret, (struct publisher_spec){});
+    world->receivers.connecting_ms = 1; /* Responses that overtake others do not widen it. */
+    world->receivers.working_ms = 100;
+    order(world, (struct client){.action = ACTION_PAUSE});
+    for (int i = 0; i < 8 * WIDE_IN_FLIGHT / BATCH_COUNT_MAX; i++)
+        publish(world, BATCH_COUNT_MAX);
+    order(world, (struct client){.action = ACTION_RESUME});
+    AWAIT(world, has_requests(world, WIDE_IN_FLIGHT));
+    if (!world_is_red(world))
+        node_crash(leader_of(world));
     end(world);
 }
 

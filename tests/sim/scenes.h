@@ -17,7 +17,10 @@
     X(cancelled_replay)                                                                            \
     X(replay_in_flight)                                                                            \
     X(replay_of_discarded)                                                                         \
+    X(retried_replay)                                                                              \
+    X(new_order)                                                                                   \
     X(busy_neighbour)                                                                              \
+    X(wide_window)                                                                                 \
     X(removed_batch)
 
 #define X(name) sim_script scene_##name;

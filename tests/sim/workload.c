@@ -1,6 +1,7 @@
 #include "workload.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 /* ---- Messages ---- */
 
@@ -79,8 +80,7 @@ static void draw_changing(struct dice *dice, struct publisher_spec *publisher_sp
 {
     static const uint8_t rates[] = {0, 0, 0, 20, 60, 100};
     publisher_spec->filter = (uint8_t)(dice_chance(dice, 600) ? 0 : dice_below(dice, FILTERS));
-    publisher_spec->max_attempts =
-        (uint8_t)(dice_chance(dice, 500) ? 200 : dice_between(dice, 1, 4));
+    publisher_spec->max_attempts = (uint8_t)(dice_chance(dice, 500) ? 0 : dice_between(dice, 1, 4));
     publisher_spec->rate = rates[dice_below(dice, sizeof rates)];
     publisher_spec->expire_seconds =
         (uint8_t)(dice_chance(dice, 200) ? dice_between(dice, 2, 9) : 0);
@@ -101,9 +101,10 @@ static void draw_changing(struct dice *dice, struct publisher_spec *publisher_sp
 
 struct publisher_spec spec_draw(struct dice *dice, bool batches)
 {
-    struct publisher_spec publisher_spec = {.max_in_flight = (uint8_t)dice_between(dice, 1, 6),
-                                            .guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE
-                                                                                : AT_LEAST_ONCE};
+    static const uint8_t windows[] = {0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6};
+    struct publisher_spec publisher_spec = {.max_in_flight =
+                                                windows[dice_below(dice, sizeof windows)]};
+    publisher_spec.guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE : AT_LEAST_ONCE;
     if (batches)
         publisher_spec.chunk_size = (uint8_t)dice_between(dice, 2, CHUNK_MAX);
     draw_changing(dice, &publisher_spec);
@@ -132,26 +133,30 @@ struct publisher_options spec_options(const struct publisher_spec *publisher_spe
                                       uint32_t publisher, char target[24])
 {
     snprintf(target, 24, "http://%u-%u", publisher, publisher_spec->home);
-    return (struct publisher_options){
-        .target = slice_text(target),
-        .type = publisher_spec->is_link          ? PUBLISHER_LINK
-                : publisher_spec->chunk_size > 0 ? PUBLISHER_PUBSUB
-                                                 : PUBLISHER_HTTP,
-        .timeout_seconds = 1,
-        .retry_seconds = 1,
-        .retry_seconds_max = 2,
-        .chunk_size = publisher_spec->chunk_size > 0   ? publisher_spec->chunk_size
-                      : publisher_spec->batch_size > 0 ? publisher_spec->batch_size
-                                                       : 100,
-        .batch = publisher_spec->batch,
-        .had_batch = publisher_spec->had_batch,
-        .max_in_flight = publisher_spec->max_in_flight,
-        .max_attempts = publisher_spec->max_attempts,
-        .guarantee = publisher_spec->guarantee,
-        .ordering = publisher_spec->ordering,
-        .on_poison = publisher_spec->on_poison,
-        .rate_limit_per_second = publisher_spec->rate,
-        .expire_after_seconds = publisher_spec->expire_seconds,
-        .filter = filter_text(publisher_spec->filter),
-    };
+    struct publisher_options options;
+    publisher_options_init(&options);
+    options.target = slice_text(target);
+    options.type = publisher_spec->is_link          ? PUBLISHER_LINK
+                   : publisher_spec->chunk_size > 0 ? PUBLISHER_PUBSUB
+                                                    : PUBLISHER_HTTP;
+    /* A whole run is shorter than the defaults of these. */
+    options.timeout_seconds = options.retry_seconds = 1;
+    options.retry_seconds_max = 2;
+    if (publisher_spec->chunk_size > 0 || publisher_spec->batch_size > 0)
+        options.chunk_size = MAX(publisher_spec->chunk_size, publisher_spec->batch_size);
+    options.batch = publisher_spec->batch;
+    options.had_batch = publisher_spec->had_batch;
+    options.guarantee = publisher_spec->guarantee;
+    options.ordering = publisher_spec->ordering;
+    options.on_poison = publisher_spec->on_poison;
+    options.rate_limit_per_second = publisher_spec->rate;
+    options.expire_after_seconds = publisher_spec->expire_seconds;
+    options.filter = filter_text(publisher_spec->filter);
+    if (publisher_spec->max_attempts > 0)
+        options.max_attempts = publisher_spec->max_attempts;
+    if (publisher_spec->max_in_flight > 0)
+        options.max_in_flight = publisher_spec->max_in_flight;
+    else
+        publisher_options_reset_in_flight(&options);
+    return options;
 }

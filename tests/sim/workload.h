@@ -22,9 +22,9 @@ uint64_t token_of_payload(struct slice payload);
 
 /* The options of a publisher, as plain data. */
 struct publisher_spec {
-    uint8_t filter; /* Which one of FILTERS; 0: none. */
-    uint8_t max_in_flight;
-    uint8_t max_attempts;
+    uint8_t filter;        /* Which one of FILTERS; 0: none. */
+    uint8_t max_in_flight; /* 0: the default. */
+    uint8_t max_attempts;  /* 0: the default. */
     uint8_t rate;
     uint8_t expire_seconds;
     uint8_t chunk_size; /* 0: an HTTP publisher, which sends no batches. */
@@ -37,7 +37,7 @@ struct publisher_spec {
     enum poison on_poison;
     enum guarantee guarantee;
 };
-/* A change keeps the guarantee, the window and the size of batches. */
+/* A change keeps the guarantee, a chosen window and the size of batches. */
 struct publisher_spec spec_draw(struct dice *dice, bool batches);
 struct publisher_spec spec_draw_link(struct dice *dice);
 struct publisher_spec spec_change(struct dice *dice, const struct publisher_spec *old);
