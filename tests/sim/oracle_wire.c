@@ -126,14 +126,11 @@ static void check_repeats(struct node *node, uint32_t id, uint64_t position)
     track->repeated_term = node->leading_term;
 }
 
-/* Returns whether the ordering is still the one under which the message was opened. */
+/* Returns whether the ordering has not become weaker since the message was opened. */
 static bool keeps_order(const struct ledger_publisher *publisher, const struct track *track)
 {
-    for (uint32_t i = 0; i < publisher->version_count; i++)
-        if (publisher->versions[i].index >= track->batch_index &&
-            publisher->versions[i].ordering != track->order)
-            return false;
-    return publisher->exists && track->batch_first != 0;
+    return publisher->exists && track->batch_first != 0 &&
+           ledger_lasting_order(publisher, track->batch_index) >= track->order;
 }
 
 static void check_batch_order(struct world *world, const struct delivery_send *sends, uint32_t at)
@@ -241,12 +238,12 @@ void oracle_reaches(struct world *world, uint32_t publisher_id, uint64_t positio
 {
     const struct ledger_publisher *publisher = &world->ledger->publishers[publisher_id];
     struct track *track = &world->ledger->tracks[publisher_id][position];
-    if (++track->reached > 1 && publisher->exists && !marked)
+    if (++track->reached > 1 && !marked)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
                        "more, unmarked",
                        publisher_id, (unsigned long)position);
-    if (track->reached > 1 && publisher->exists && publisher->versions[0].guarantee == AT_MOST_ONCE)
+    if (track->reached > 1 && publisher->versions[0].guarantee == AT_MOST_ONCE)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
                        "more, and nobody has decided so",
