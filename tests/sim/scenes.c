@@ -274,6 +274,21 @@ void scene_busy_neighbour(const struct sim_options *options, struct sim_result *
     end(world);
 }
 
+/* Retention removes a message that was discarded before its turn, which moves the publisher's cursor.
+ * The leader learns that only from a refused grant. */
+void scene_moved_cursor(const struct sim_options *options, struct sim_result *ret)
+{
+    struct world *world = begin(options, ret, (struct publisher_spec){});
+    order(world, (struct client){.action = ACTION_UPDATE_TOPIC, .retention_seconds = 1});
+    order(world, (struct client){.action = ACTION_PAUSE});
+    publish(world, 2);
+    order(world, (struct client){.action = ACTION_DISCARD, .message = 1});
+    AWAIT(world, world->ledger->gone[1]);
+    order(world, (struct client){.action = ACTION_RESUME});
+    AWAIT(world, is_in(world, 2, MODEL_DELIVERED));
+    end(world);
+}
+
 /* Random runs seldom have the backlog that fills the default window. The leader dies when it is full. */
 void scene_wide_window(const struct sim_options *options, struct sim_result *ret)
 {

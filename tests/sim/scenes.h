@@ -20,6 +20,7 @@
     X(retried_replay)                                                                              \
     X(new_order)                                                                                   \
     X(busy_neighbour)                                                                              \
+    X(moved_cursor)                                                                                \
     X(wide_window)                                                                                 \
     X(removed_batch)
 
