@@ -17,6 +17,7 @@
 #include "base/bounds.h"
 #include "base/memory.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -58,6 +59,9 @@ static void set_loan(struct scheduler *scheduler, struct delivery_publisher *pub
                      size_t bytes)
 {
     size_t risked = publisher->responsive ? 0 : bytes;
+    assert(publisher->promised_bytes <= bytes);
+    assert(publisher->borrowed_bytes <= scheduler->borrowed_bytes);
+    assert(publisher->risked_bytes <= scheduler->risked_bytes);
     if (bytes < publisher->borrowed_bytes || risked < publisher->risked_bytes)
         scheduler_lend_soon(scheduler);
     scheduler->borrowed_bytes += bytes - publisher->borrowed_bytes;

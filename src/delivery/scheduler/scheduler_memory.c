@@ -11,6 +11,7 @@
 
 #include "base/bounds.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 static size_t half_of_rest(size_t pool, size_t used)
@@ -30,6 +31,9 @@ static size_t assured_bytes(const struct scheduler *scheduler,
 size_t scheduler_allowance(const struct scheduler *scheduler,
                            const struct delivery_publisher *publisher)
 {
+    assert(publisher->held_bytes <= publisher->topic->held_bytes);
+    assert(publisher->topic->held_bytes <= scheduler->held_bytes);
+    assert(publisher->silent_bytes <= scheduler->silent_bytes);
     size_t silent = scheduler->silent_bytes - publisher->silent_bytes;
     size_t others = scheduler->held_bytes - publisher->held_bytes;
     size_t pool = publisher->responsive ? BOUND_HELD_BYTES : BOUND_HELD_BYTES / 2;

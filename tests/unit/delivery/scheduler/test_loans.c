@@ -2,6 +2,7 @@
  * larger than a node accepts, so that a few publishers use up all of it. */
 #include "tests/unit/delivery/world.h"
 
+#include "base/bounds.h"
 #include "src/delivery/scheduler/scheduler_internal.h"
 
 #include <setjmp.h>
@@ -140,6 +141,98 @@ static void test_open_messages_are_not_read_twice(void **state)
                                        &read, world->now_ms));
 }
 
+/* ---- Reads that need the whole reserve; their payloads are only a length ---- */
+
+static struct delivery_read last_read;
+
+static void note_read(void *, const struct delivery_read *read)
+{
+    last_read = *read;
+}
+
+/* Adds a publisher whose target has last answered at this time; 0: it is silent. */
+static struct delivery_publisher *add_publisher(struct world *world, uint64_t alive_ms)
+{
+    uint32_t id = world_publisher(world, TOPIC, 1, 1);
+    struct delivery_publisher *publisher = table_get(&world->scheduler->publishers, id);
+    scheduler_count_requests(world->scheduler, publisher, 0, alive_ms != 0);
+    publisher->alive_ms = alive_ms;
+    world->scheduler->port.read = note_read;
+    last_read = (struct delivery_read){};
+    return publisher;
+}
+
+static bool affords(struct world *world, struct delivery_publisher *publisher, uint32_t count)
+{
+    struct feed_item items[2] = {{.message.payload.length = BOUND_BORROWED_BYTES}};
+    const struct delivery_read read = {.kind = READ_FEED,
+                                       .publisher_id = pipeline_id(publisher->pipeline),
+                                       .bytes = SIZE_MAX,
+                                       .items = items,
+                                       .item_count = count};
+    return scheduler_affords_read(world->scheduler, publisher, &read, world->now_ms);
+}
+
+/* Lets the publisher hold no message. Returns the id of the one that gets a loan then, or 0. */
+static uint32_t next_borrower(struct world *world, struct delivery_publisher *publisher)
+{
+    last_read.publisher_id = 0;
+    scheduler_count_memory(world->scheduler, publisher, 0);
+    scheduler_lend(world->scheduler, world->now_ms);
+    return last_read.publisher_id;
+}
+
+static void test_loans_go_by_turns_to_the_latest_sign_of_life_and_the_longest_wait(void **state)
+{
+    static const uint32_t turns[] = {5, 2, 4, 3};
+    struct world *world = *state;
+    struct delivery_publisher *borrower = add_publisher(world, 1);
+    assert_true(affords(world, borrower, 1));
+    for (uint32_t id = 2; id <= 5; id++)
+        assert_false(affords(world, add_publisher(world, id), 1));
+    for (size_t i = 0; i < sizeof turns / sizeof *turns; i++) {
+        assert_int_equal(next_borrower(world, borrower), turns[i]);
+        borrower = table_get(&world->scheduler->publishers, turns[i]);
+        scheduler_read_done(world->scheduler, &last_read, ERR_BUSY, world->now_ms);
+    }
+}
+
+/* Each step of the publisher would otherwise pass the loan on, and all waiting reads would start. */
+static void test_a_loan_lasts_until_its_read_has_ended(void **state)
+{
+    struct world *world = *state;
+    struct delivery_publisher *first = add_publisher(world, 1);
+    struct delivery_publisher *second = add_publisher(world, 1);
+    struct delivery_publisher *third = add_publisher(world, 1);
+    assert_true(affords(world, first, 1));
+    assert_false(affords(world, second, 1));
+    assert_false(affords(world, third, 1));
+    assert_int_equal(next_borrower(world, first), 2);
+    const struct delivery_read read = last_read;
+    assert_int_equal(next_borrower(world, second), 0);
+    scheduler_read_done(world->scheduler, &read, ERR_BUSY, world->now_ms);
+    assert_int_equal(next_borrower(world, second), 3);
+}
+
+/* Small messages need no loan, even if the allowance has shrunk while they were read. */
+static void test_a_read_that_can_be_shorter_is_repeated_without_a_loan(void **state)
+{
+    struct world *world = *state;
+    struct delivery_publisher *publisher = add_publisher(world, 1);
+    assert_false(affords(world, publisher, 2));
+    assert_int_equal(last_read.bytes, scheduler_allowance(world->scheduler, publisher));
+    assert_int_equal(world->scheduler->borrowed_bytes, 0);
+}
+
+static void test_silent_targets_leave_half_of_the_memory_however_much_they_hold(void **state)
+{
+    struct world *world = *state;
+    for (uint32_t id = 1; id <= CROWD; id++)
+        scheduler_count_memory(world->scheduler, add_publisher(world, 0), BYTES);
+    assert_int_equal(scheduler_allowance(world->scheduler, add_publisher(world, 1)),
+                     BOUND_HELD_BYTES / 2 / 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +241,10 @@ int main(void)
         WORLD_TEST(test_untried_publishers_get_the_last_loans_one_by_one, 3),
         WORLD_TEST(test_open_messages_are_not_read_twice, 4),
         WORLD_TEST(test_a_crowd_with_slow_targets_does_not_narrow_another_topic, 3),
+        WORLD_TEST(test_loans_go_by_turns_to_the_latest_sign_of_life_and_the_longest_wait, 5),
+        WORLD_TEST(test_a_loan_lasts_until_its_read_has_ended, 6),
+        WORLD_TEST(test_a_read_that_can_be_shorter_is_repeated_without_a_loan, 7),
+        WORLD_TEST(test_silent_targets_leave_half_of_the_memory_however_much_they_hold, 8),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
