@@ -98,6 +98,7 @@ static void test_a_request_that_is_not_sent_does_not_count_as_taken(void **state
         world_crash(&world);
         world_topic(&world);
         publisher_options_init(&options);
+        publisher_options_reset_in_flight(&options);
         world_publisher_with(&world, TOPIC, &options);
         world_publish(&world, TOPIC, 300);
         run_for(&world, MINUTE_MS / 2);
