@@ -29,7 +29,8 @@ enum { DEFAULT_SEEDS = 50 }; /* --nightly runs all SEEDS; none of them may miss 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
-/* The one allowance for new seeds: so many in 1,000 may miss a bound, by at most so much. */
+/* The one allowance for new seeds: so many in 1,000 may miss a bound, by at most so much. See
+ * "Failures lower the throughput" in docs/known-issues.md. */
 enum { NEAR_MISSES_PER_1000 = 3, NEAR_MISS_PERCENT = 100 };
 
 enum law { HARM, LIMIT, REFUSALS, RECOVERY, BACKOFF, TURN, DEAD, ALONE, RATE, TIME_OUTS, PLAIN };
@@ -90,15 +91,33 @@ static void expect_at_most(struct run *run, enum law law, double value, double m
 
 /* ---- Receivers ---- */
 
+static void choose_narrow(struct publisher_options *options)
+{
+    options->max_in_flight = MIN(options->max_in_flight, NARROW_IN_FLIGHT);
+    options->has_wide_default = false;
+}
+
 static uint64_t latency_ms(const struct run *run)
 {
     return run->healthy.line_ms + run->healthy.work_ms;
 }
 
+/* Returns the options whose window the publisher must fill. docs/delivery.md: "Unless you set the
+ * option, the publisher also stays at 16 while requests take over an eighth of seconds_timeout". */
+static struct publisher_options promised_options(const struct run *run)
+{
+    struct publisher_options options = run->options;
+    uint32_t longest_ms = run->healthy.line_ms + run->healthy.work_ms * 3 / 2;
+    if (options.has_wide_default && longest_ms > options.timeout_seconds * SECOND_MS / 8)
+        choose_narrow(&options);
+    return options;
+}
+
 /* Returns what the healthy receiver gets of a backlog in a second. */
 static double full_rate(const struct run *run)
 {
-    double requests = run->options.ordering == ORDERING_STRICT ? 1 : run->options.max_in_flight;
+    double requests =
+        run->options.ordering == ORDERING_STRICT ? 1 : promised_options(run).max_in_flight;
     return requests * SECOND_MS / (double)latency_ms(run);
 }
 
@@ -187,8 +206,9 @@ static void begin_run(struct run *run)
     struct publisher_options *options = &run->options;
     publisher_options_init(options);
     options->ordering = PICK(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
-    /* The default is not used up while requests take long; test_window_laws.c has its laws. */
-    options->max_in_flight = PICK(run, 4, 16, 16, 16, 65);
+    options->max_in_flight = PICK(run, 4, 16, 0, 0, 65);
+    if (options->max_in_flight == 0)
+        publisher_options_reset_in_flight(options);
     options->max_attempts = PICK(run, 4, 100);
     /* Quick receivers with many requests would only cost processor time. */
     double least_ms = options->ordering == ORDERING_STRICT ? 20 : 10.0 * options->max_in_flight;
@@ -236,7 +256,11 @@ static uint32_t served(const struct run *run, struct trial_counts counts)
 static void check_no_harm(struct run *run)
 {
     struct trial unpaced;
-    trial_open(&unpaced, &run->options, run->healthy);
+    struct publisher_options options = promised_options(run);
+    /* This and the lower shares are "Failures lower the throughput" in docs/known-issues.md. */
+    if (run->options.has_wide_default && run->receiver.hang_percent > 0)
+        choose_narrow(&options);
+    trial_open(&unpaced, &options, run->healthy);
     unpaced.mutant = TRIAL_NO_PACE;
     unpaced.publish_ms = run->trial.publish_ms;
     (void)trial_run(&unpaced, 3 * latency_ms(run));
@@ -473,7 +497,7 @@ static uint64_t free_retries_ms(const struct run *run, const struct traffic *tra
 {
     struct attempt attempt = traffic_answer(traffic, index, 0).attempt;
     return attempt_means(&attempt, MEANS_REFUSED)
-               ? 8 * attempt.duration_ms / run->options.max_in_flight
+               ? 8 * attempt.duration_ms / promised_options(run).max_in_flight
                : 0;
 }
 
@@ -521,7 +545,8 @@ static uint32_t run_beside_plain_sender(uint64_t seed, enum trial_mutant mutant)
         if (dice_chance(&run.dice, 200))
             status = failure_status(&run);
     }
-    traffic_send_plainly(&traffic, &run.options, run.trial.keys, at_ms + 120 * (uint64_t)MINUTE_MS);
+    const struct publisher_options promised = promised_options(&run);
+    traffic_send_plainly(&traffic, &promised, run.trial.keys, at_ms + 120 * (uint64_t)MINUTE_MS);
     check_arrivals(&run, &traffic);
     trial_close(&run.trial);
     free(traffic.messages);
