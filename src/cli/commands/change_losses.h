@@ -1,4 +1,5 @@
-/* change_losses.h - asks on a terminal before a change of options can remove undelivered messages.
+/* change_losses.h - asks on a terminal before a change of options can remove undelivered messages,
+ * or makes a topic refuse new ones.
  *
  * The questions state the amounts, so that a user notices a forgotten unit. The web admin's
  * questions are in ui/src/words/removals.ts. Thread: main. */

@@ -1,4 +1,5 @@
-"""A terminal asks before a change of options can remove undelivered messages, and only then.
+"""A terminal asks before a change of options can remove undelivered messages or makes a topic
+refuse new ones, and only then.
 
 Finds a forgotten unit that empties a topic.
 """
@@ -35,8 +36,15 @@ CHANGES = [
     ({}, {**DELIVERED, "ordering": "key"}, "--collapse-seconds=5", None),
     (DROPS, WAITING, "--max-backlog-bytes=20MiB", None),
     ({**DROPS, "max_backlog_bytes": 3200}, WAITING, "--retention-seconds=1d", None),
-    (DROPS, DELIVERED, "--max-backlog-bytes=20", None),
-    ({}, WAITING, "--max-backlog-bytes=20", None),
+    (DROPS, DELIVERED, "--max-backlog-bytes=2000", None),
+    ({}, DELIVERED, "--max-backlog-bytes=2000", None),
+    ({}, DELIVERED, "--max-backlog-bytes=20", "With a quota of 20 B, it would refuse new messages"),
+    ({}, WAITING, "--max-backlog-bytes=2000", "it would refuse new messages"),
+    ({}, None, "--max-backlog-bytes=4000", "it would refuse new messages"),
+    ({"max_backlog_bytes": 3900}, DELIVERED, "--when-full=refuse", "it would refuse new messages"),
+    ({"max_backlog_bytes": 3900}, WAITING, "--max-backlog-bytes=4000", None),
+    ({}, WAITING, "--max-backlog-bytes=5000", None),
+    ({"when_full": "refuse"}, WAITING, "--max-backlog-bytes=1", None),
     ({}, WAITING, "--retention-seconds=1", None),
     ({"retention_seconds": 999}, None, "--retention-seconds=1d", None),
     ({}, WAITING, "--expire-after-seconds=7", None),
@@ -69,7 +77,7 @@ def fill(node, new_receiver):
 
 
 @pytest.mark.sanitize
-def test_a_terminal_asks_exactly_if_undelivered_messages_can_go(node, fill):
+def test_a_terminal_asks_exactly_if_messages_can_go_or_are_refused(node, fill):
     for number, (topic, publisher, flag, words) in enumerate(CHANGES):
         identity = fill(f"t{number}", topic, publisher)
         option = flag[2:].split("=")[0].replace("-", "_")
