@@ -32,8 +32,8 @@ storage:
   size: 20Gi
   className: "" # Empty: the default one.
 
-# Such as 1h. When a volume is nearly full, the oldest delivered messages are then removed early, but
-# none younger than this. Empty: all are kept for their retention, and new messages are refused.
+# Such as 1h. When a volume is nearly full, the oldest delivered messages are removed early, but none
+# younger than this. Empty: there is no minimum.
 # With several replicas, also set POSTOFFICE_MAX_STORE_BYTES in extraEnv to 40 % of a volume, so that a
 # member that was down for long can copy the leader's store without giving up its own.
 retentionMin: ""

@@ -23,7 +23,9 @@ void survey_prepare_quota(struct survey *survey)
 {
     const struct writer_statistics *store = service_statistics(survey->service);
     const struct watermarks *limits = &survey->service->parts.watermarks;
-    if (survey->reach.length > 0 || watermarks_reason(store, limits) == NULL)
+    bool refuses = watermarks_reason(store, limits) != NULL ||
+                   survey->service->parts.disk_watch->refuses_topic;
+    if (survey->reach.length > 0 || !refuses)
         return;
     uint64_t disk = store->space.file_bytes + store->disk_free_bytes;
     uint64_t space = watermarks_capacity(store, limits, disk - MIN(disk, limits->free_bytes_min));

@@ -32,11 +32,15 @@ static const struct grid_column machine_columns[] = {
 static void show_retention(const json_t *cluster)
 {
     struct encoder text = {0};
-    if (json_count_of(cluster, "retention_min_seconds") == 0)
+    if (json_count_of(cluster, "retention_seconds") == 0)
         return;
     value_format_duration(&text, json_count_of(cluster, "retention_seconds"));
-    encoder_print(&text, " now, and at least ");
-    value_format_duration(&text, json_count_of(cluster, "retention_min_seconds"));
+    if (json_count_of(cluster, "retention_min_seconds") != 0) {
+        encoder_print(&text, " now, and at least ");
+        value_format_duration(&text, json_count_of(cluster, "retention_min_seconds"));
+    } else {
+        encoder_print(&text, " now, for lack of space; replays reach that far back");
+    }
     printf("%-14s  %.*s\n", "retention", (int)text.length, (const char *)text.data);
     encoder_close(&text);
 }

@@ -59,7 +59,7 @@ export interface paths {
         put?: never;
         /**
          * Publish a batch
-         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead, but not with `group`.
+         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead, but not with `group`. If a nearly full store refuses the topic of a line, the whole batch gets 507, unless it has idempotency keys and lines for other topics.
          */
         post: operations["publishBatch"];
         delete?: never;
@@ -1339,7 +1339,7 @@ export interface components {
             topic?: string;
             /**
              * Format: int64
-             * @description With 507: that topic's `max_backlog_bytes`.
+             * @description With 507: that topic's `max_backlog_bytes`, or the size above which a nearly full store refuses a topic.
              */
             limit_bytes?: number;
             /** @description Also in the header x-request-id and in the log. */
@@ -2726,6 +2726,11 @@ export interface components {
              * @description The size of the store or topic that is short of space.
              */
             bytes?: number | null;
+            /**
+             * Format: int64
+             * @description Only for a topic that is refused to leave space for smaller ones: the size that it has exceeded.
+             */
+            share_bytes?: number;
             /** @description A description of the problem. */
             text: string;
             /** @description A reason, or the text of the last failure. */
@@ -3657,7 +3662,7 @@ export interface components {
             store_limit_bytes?: number;
             /**
              * Format: int64
-             * @description Only with `--retention-min`: the default retention that is in effect.
+             * @description Only with `--retention-min`, or while a lack of space has shortened it: the default retention that is in effect.
              */
             retention_seconds?: number;
             /**
