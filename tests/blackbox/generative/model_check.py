@@ -48,6 +48,9 @@ class Checker:
         for publisher in self.topic.publishers:
             for message, outcomes in publisher.deliveries.items():
                 self.allowed[publisher, message.number] = max(each.accepted for each in outcomes)
+        topic = self.topic
+        if topic.may_spare() and any(topic.is_removed(each, any) for each in topic.messages):
+            self.site.wait_retention()  # It must not remove them during the next step.
         listed, seen = eventually(self._compare)
         for (publisher, message), outcomes in seen.items():
             if all(each.state != WAITING for each in outcomes):

@@ -97,6 +97,16 @@ class Site:
             self.restored = False
             self.start()
 
+    def wait_retention(self):
+        """Returns when retention has had its turn, because it has removed a later message."""
+        def is_empty():  # A change wakes retention.
+            return self.data("PATCH", "/api/topics/witness", {"max_publishers": 1})["messages"] == 0
+
+        self.ask("POST", "/api/topics", {"name": "witness", "retention_seconds": 1})
+        self.ask("POST", "/api/messages", {"topic": "witness", "payload": 1})
+        wait_until(is_empty, "retention has run")
+        self.ask("DELETE", "/api/topics/witness")
+
     def time(self, days_from_now):
         seconds = time.time() + (self.days_ahead + days_from_now) * DAY
         return datetime.fromtimestamp(seconds, timezone.utc).isoformat()

@@ -390,6 +390,7 @@ class Life(RuleBasedStateMachine):
     def delete_publisher(self, pick):
         for publisher in picked(self.topic.publishers, pick):
             self.tell("DELETE", f"/api/publishers/{publisher.id}")
+            self.topic.slip_day = self.topic.today
             self.deleted[publisher] = self.topic.unsubscribe(publisher)
 
     # ---- The file of definitions ----
@@ -442,6 +443,8 @@ class Life(RuleBasedStateMachine):
     def change_filter(self, pick, wanted):
         for publisher in picked(self.topic.publishers, pick):
             publisher.tenants = wanted
+            if wanted is not None:
+                self.topic.slip_day = self.topic.today
             self.tell("PATCH", f"/api/publishers/{publisher.id}", {"filter": filter_of(publisher)})
 
     def _change_sending(self, publisher):
@@ -531,6 +534,7 @@ class Life(RuleBasedStateMachine):
         self.site.stop(kill)
         for publisher in self.topic.publishers if kill else ():
             self.topic.doubt(publisher)
+        self.topic.just_woke = False
         if overnight:
             self.site.days_ahead += 1
             self.topic.pass_night()
@@ -546,6 +550,7 @@ class Life(RuleBasedStateMachine):
             self._set_target(each, "up")
             self._pause(each, False)
         self.checker.settle()
+        self.topic.just_woke = False
         with self.site.copied():
             for other in set(self.topic.publishers) - set(links):
                 self.tell("POST", f"/api/publishers/{other.id}/pause")
@@ -559,6 +564,7 @@ class Life(RuleBasedStateMachine):
     @step()
     def compact(self):
         self.site.stop()
+        self.topic.just_woke = False
         self.site.offline("compact")
         for file in self.site.node.directory.rglob("*") if self.erased else ():
             if file.is_file():
@@ -571,6 +577,7 @@ class Life(RuleBasedStateMachine):
         backup = self.site.ask("GET", "/api/backup").body
         self._expect_nothing_erased_in(backup, "the backup")
         self.site.stop()
+        self.topic.just_woke = False
         self.site.restore(backup)
         self.site.start()
         self.topic.restore()
