@@ -110,7 +110,7 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
 
 /** The store against --max-store-bytes, which it can reach long before a disk is full. */
 function StoreLimit(props: { cluster: Cluster }) {
-    const { store_used_bytes: used, store_limit_bytes: limit, retention_min_seconds: minimum, compression } = props.cluster
+    const { store_used_bytes: used, store_limit_bytes: limit, retention_seconds: kept, retention_min_seconds: minimum, compression } = props.cluster
     if (used === undefined || limit === undefined) return null
     const space = limit * 0.9
     const warning = space * (minimum === undefined ? 0.75 : 0.9) // The marks of the problem disk_low.
@@ -122,8 +122,9 @@ function StoreLimit(props: { cluster: Cluster }) {
             <meter aria-label="Use of the store's limit" value={used} max={limit} high={warning} />
             <p class="soft">
                 The store uses {bytes(used)} of its limit of {bytes(limit)}. Messages are refused from {bytes(space)} on, or
-                earlier if the disks are full.
+                earlier if the disks are full. The largest topic is refused first.
             </p>
+            {kept === undefined ? null : <p class="soft">Replays reach back {duration(kept * 1000)}, unless a topic has its own retention.</p>}
             {compression === undefined ? null : (
                 <p class="soft">
                     Compression saves {bytes(compression.saved_bytes)}.{' '}

@@ -1,4 +1,4 @@
-/* Which stored messages a change of settings removes. The amounts reveal a forgotten unit.
+/* Which messages a change of settings removes or refuses. The amounts reveal a forgotten unit.
  * src/cli/commands/change_losses.c has the command line's questions. */
 import type { Publisher, Topic } from '../api/schema.ts'
 import { setting } from './duration.ts'
@@ -15,16 +15,37 @@ const time = (seconds: Limit): string => setting(limit(seconds))
 /** Each removes more than the one before. */
 const policies = ['refuse', 'forget_settled', 'drop_oldest']
 
+function quotaAfter(before: Topic, changes: Partial<Topic>): number {
+    const { max_backlog_bytes: quota } = { ...before, ...changes }
+    const isReset = 'max_backlog_bytes' in changes && limit(quota) === Infinity
+    return limit(isReset ? before.default_backlog_bytes : quota)
+}
+
 function byQuota(before: Topic, changes: Partial<Topic>): string[] {
     const after = { ...before, ...changes }
-    const isReset = 'max_backlog_bytes' in changes && limit(after.max_backlog_bytes) === Infinity
-    const quota = limit(isReset ? before.default_backlog_bytes : after.max_backlog_bytes)
+    const quota = quotaAfter(before, changes)
     const isTighter = isLowered(before.max_backlog_bytes, quota) || policies.indexOf(after.when_full) > policies.indexOf(before.when_full)
     const drops = after.when_full === 'drop_oldest'
     const removes = drops || (after.when_full !== 'refuse' && before.publishers > 0)
     if (!isTighter || !removes || before.bytes <= 0.9 * quota) return []
     const which = drops ? 'messages are removed, even undelivered ones' : 'delivered, discarded or filtered messages are removed'
     return [`To fit a quota of ${bytes(quota)}, its oldest ${which}.`]
+}
+
+/** Returns whether the topic would refuse another message of its mean size, even with all its deliveries settled. */
+function isShut(topic: Topic, quota: number): boolean {
+    const stored = topic.messages + topic.scheduled
+    const removes = topic.when_full === 'drop_oldest' || (topic.when_full !== 'refuse' && topic.publishers > 0)
+    const kept = removes ? topic.scheduled : stored
+    return stored > 0 && ((kept + 1) * topic.bytes) / stored > quota
+}
+
+function byRefusing(before: Topic, changes: Partial<Topic>): string[] {
+    const quota = quotaAfter(before, changes)
+    const shuts = isShut({ ...before, ...changes }, quota) && !isShut(before, limit(before.max_backlog_bytes))
+    if (shuts) return [`With a quota of ${bytes(quota)}, it refuses new messages.`]
+    const mayShut = before.messages > 0 && byQuota(before, changes).length > 0 && { ...before, ...changes }.when_full !== 'drop_oldest'
+    return mayShut ? ['If undelivered messages fill the quota, new ones are refused.'] : []
 }
 
 function retention({ retention_seconds: own, default_retention_seconds: usual }: Topic): Limit {
@@ -41,11 +62,23 @@ function byRetention(before: Topic, after: Topic): string[] {
     ]
 }
 
-/** Gives '' if the change removes nothing. */
-export function topicRemovals(before: Topic, changes: Partial<Topic>): string {
+function byRemoving(before: Topic, changes: Partial<Topic>): string[] {
     const sentences = [...byQuota(before, changes), ...byRetention(before, { ...before, ...changes })]
-    if (sentences.length === 0 || before.messages === 0) return ''
-    return [`The topic stores ${bytes(before.bytes)} in ${countedTerm(before.messages, 'message')}.`, ...sentences, 'This can’t be undone.'].join(' ')
+    return sentences.length === 0 || before.messages === 0 ? [] : [...sentences, 'This can’t be undone.']
+}
+
+/** Gives '' if the change removes and refuses nothing. */
+export function topicRemovals(before: Topic, changes: Partial<Topic>): string {
+    const sentences = [...byRemoving(before, changes), ...byRefusing(before, changes)]
+    if (sentences.length === 0) return ''
+    return [`The topic stores ${bytes(before.bytes)} in ${countedTerm(before.messages + before.scheduled, 'message')}.`, ...sentences].join(' ')
+}
+
+/** What a change does to messages. One that removes some may also do more. */
+export type Harm = 'remove' | 'skip' | 'refuse'
+
+export function topicHarm(before: Topic, changes: Partial<Topic>): Harm {
+    return byRemoving(before, changes).length === 0 ? 'refuse' : 'remove'
 }
 
 /** An expired message is a dead letter, so only dead_letter_seconds makes expiry a loss. */
@@ -73,7 +106,6 @@ export function publisherRemovals(before: Publisher, changes: Partial<Publisher>
     return [...byDiscarding(before, changes), ...byCollapsing(before, changes)].join(' ')
 }
 
-/** Returns whether the change leaves all messages stored, although it skips some. */
-export function onlySkips(before: Publisher, changes: Partial<Publisher>): boolean {
-    return byDiscarding(before, changes).length === 0
+export function publisherHarm(before: Publisher, changes: Partial<Publisher>): Harm {
+    return byDiscarding(before, changes).length === 0 ? 'skip' : 'remove'
 }

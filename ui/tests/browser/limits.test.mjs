@@ -36,6 +36,20 @@ test('a topic beyond its quota is called full, and not nearly full', async (t) =
     assert.doesNotMatch(await page.locator('main').textContent(), /nearly full/)
 })
 
+test('a quota that shuts its topic is saved only after a yes', async (t) => {
+    const { cluster } = await startCluster(1)
+    await cluster.api('POST', '/api/topics', { name: 'readings' })
+    await cluster.api('POST', '/api/messages', { topic: 'readings', payload: 'x'.repeat(5000) })
+    const page = await open(t, cluster.nodes[0].url, 'topics/readings/edit?field=max_backlog_bytes')
+    await page.locator('[data-option=max_backlog_bytes]').fill('100')
+    await press(page, 'Save')
+    const dialog = page.getByRole('dialog', { name: 'Refuse new messages?' })
+    await says(dialog, /With a quota of 100\sB, it refuses new messages/)
+    assert.equal((await cluster.api('GET', '/api/topics/readings')).max_backlog_bytes, null)
+    await press(dialog, 'Save and refuse')
+    await says(page, 'Raise its quota, or add a publisher.')
+})
+
 test('a replay says that it waits for space, and what it has missed', async (t) => {
     const { cluster } = await startCluster(1, ['--max-store-bytes=16MiB', '--retention-min=1s'])
     const filter = { attributes: { kind: 'none' } }
@@ -43,9 +57,11 @@ test('a replay says that it waits for space, and what it has missed', async (t) 
     await cluster.api('POST', '/api/publishers', { topic: 'orders', target: 'http://127.0.0.1:1/', filter })
     await cluster.api('POST', '/api/bulk_messages', { topic: 'orders', payload: [1, 2, 3] })
     await cluster.api('PATCH', '/api/topics/orders', { when_full: 'refuse' })
+    let topic = 'ballast'
     await until('the store is full', async () => {
         if ((await cluster.api('GET', '/api/troubles')).data.some((one) => one.kind === 'disk_full')) return true
-        await cluster.api('POST', '/api/messages', { topic: 'ballast', payload: 'x'.repeat(900_000) })
+        // The largest topic is refused first, so further ones take the rest.
+        await cluster.api('POST', '/api/messages', { topic, payload: 'x'.repeat(900_000) }).catch(() => cluster.api('POST', '/api/topics', { name: (topic += '-more') }).catch(() => {}))
         return false
     })
     await cluster.api('POST', '/api/publishers/1/replay', { state: 'filtered' })
