@@ -206,7 +206,7 @@ static void begin_run(struct run *run)
     struct publisher_options *options = &run->options;
     publisher_options_init(options);
     options->ordering = PICK(run, ORDERING_NONE, ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT);
-    options->max_in_flight = PICK(run, 4, 16, 0, 0, 65);
+    options->max_in_flight = PICK(run, 4, 0, 16, 0, 65);
     if (options->max_in_flight == 0)
         publisher_options_reset_in_flight(options);
     options->max_attempts = PICK(run, 4, 100);
