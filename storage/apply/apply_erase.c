@@ -11,19 +11,25 @@
 /* Discards the message at all publishers of its topic. It does not wait for a delivery in flight,
  * because the target may hang. That delivery's outcome will be ignored. */
 static int discard_everywhere(struct store *store, const struct topic_state *topic,
-                              const struct expired *message, struct error *error)
+                              const struct expired *message, struct command_result *result,
+                              struct error *error)
 {
     struct publisher_state *publisher;
+    bool was_undelivered = false;
     int rc = 0;
     for (uint32_t id = 0;
          rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
         struct open_position *open = progress_find_open(&publisher->progress, message->position);
+        bool is_discarded = false;
+        result->in_flight += open != NULL;
         if (open != NULL)
             rc = delivery_withdraw(store, publisher, open, error);
         if (rc == 0 && message->position >= publisher->progress.start)
-            rc = delivery_discard(store, publisher, message->position, message->key, &(bool){false},
+            rc = delivery_discard(store, publisher, message->position, message->key, &is_discarded,
                                   error);
+        was_undelivered |= open != NULL || (is_discarded && !message->cancelled);
     }
+    result->undelivered += was_undelivered;
     return rc;
 }
 
@@ -48,11 +54,12 @@ static int remove_message(struct store *store, struct topic_state *topic, uint64
     if (rc != 0 || place.topic_id != topic->id)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     result->count++;
+    result->undelivered += place.position == 0;
     if (place.position == 0)
         return remove_scheduled(store, topic, place.schedule_ms, id, error);
     const struct expired message = {
         .position = place.position, .id = id, .key = place.key, .cancelled = place.cancelled};
-    rc = discard_everywhere(store, topic, &message, error);
+    rc = discard_everywhere(store, topic, &message, result, error);
     if (rc == 0)
         rc = topic_remember_erased(store, topic, &message, error);
     uint64_t expired_upto = topic->row.gone_upto - topic->row.erased_ahead;
@@ -93,53 +100,50 @@ static int remove_messages(struct store *store, struct topic_state *topic,
 /* ---- Other records ---- */
 
 /* Appends the row without its erased parts. Returns false if the row need not change. */
-typedef bool redact_function(struct slice content, struct encoder *out);
+typedef bool redact_function(const struct store *store, struct slice content, struct encoder *out);
 
-static void encode_masked(struct replay *replay, struct encoder *out)
-{
-    if (replay->request.key.length > 0)
-        replay->request.key = slice_text(SECRET_MASK);
-    if (replay->request.text.length > 0)
-        replay->request.text = slice_text(SECRET_MASK);
-    replay->filter.length = 0;
-    replay_row_encode(out, replay);
-}
-
-/* Masks a replay's search terms. A replay that is still selecting is left alone, because it would
- * otherwise go on with other messages. */
-static bool redact_replay(struct slice content, struct encoder *out)
+/* Masks a replay's selectors. One that is still selecting would then go on with other messages, so
+ * replay_put() masks it when it is done. */
+static bool redact_replay(const struct store *store, struct slice content, struct encoder *out)
 {
     struct replay replay;
-    if (replay_row_decode(0, content, &replay) != 0 || replay_is_selecting(&replay))
+    if (replay_row_decode(0, content, &replay) != 0)
         return false;
-    encode_masked(&replay, out);
-    return true;
+    replay.request.is_erased = store->level >= FEATURE_LEVEL_ERASED_SELECTORS;
+    if (!replay_is_selecting(&replay))
+        replay_mask(&replay);
+    replay_row_encode(out, &replay);
+    return replay.request.is_erased || !replay_is_selecting(&replay);
 }
 
-static struct slice redact_snapshot(struct slice snapshot, struct encoder *memory)
+static struct slice redact_snapshot(const struct store *store, struct slice snapshot,
+                                    struct encoder *memory)
 {
     struct replay replay;
-    if (replay_row_decode(0, snapshot, &replay) == 0)
-        encode_masked(&replay, memory);
+    if (replay_row_decode(0, snapshot, &replay) != 0)
+        return encoder_slice(memory);
+    replay.request.is_erased = store->level >= FEATURE_LEVEL_ERASED_SELECTORS;
+    replay_mask(&replay);
+    replay_row_encode(memory, &replay);
     return encoder_slice(memory);
 }
 
-static bool redact_audit(struct slice content, struct encoder *out)
+static bool redact_audit(const struct store *store, struct slice content, struct encoder *out)
 {
     struct audit_row row;
     struct encoder before = {0};
     struct encoder after = {0};
     if (audit_row_decode(content, &row) != 0 || audit_kind_of(row.action) != AUDIT_OF_REPLAY)
         return false;
-    row.before = redact_snapshot(row.before, &before);
-    row.after = redact_snapshot(row.after, &after);
+    row.before = redact_snapshot(store, row.before, &before);
+    row.after = redact_snapshot(store, row.after, &after);
     audit_row_encode(out, &row);
     encoder_close(&before);
     encoder_close(&after);
     return true;
 }
 
-static bool redact_circuit(struct slice content, struct encoder *out)
+static bool redact_circuit(const struct store *, struct slice content, struct encoder *out)
 {
     struct history_row row;
     if (history_row_decode(content, &row) != 0)
@@ -154,7 +158,7 @@ static int redact(struct store *store, enum database database, struct key key,
 {
     struct slice content;
     int rc = record_get(&store->transaction, database, key_slice(&key), &content, error);
-    if (rc == 0 && function(content, machine_scratch(store)))
+    if (rc == 0 && function(store, content, machine_scratch(store)))
         return record_put(&store->transaction, database, key_slice(&key),
                           encoder_slice(&store->scratch), error);
     return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;

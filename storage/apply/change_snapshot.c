@@ -63,15 +63,21 @@ static int snapshot_publisher(struct store *store, const struct change_subject *
 }
 
 /* Finds the state of a delivery. Returns false if a retry or discard cannot change it. */
-static bool state_at(struct store *store, const struct publisher_state *publisher,
-                     uint64_t position, enum delivery_state *ret_state, int *ret_rc,
-                     struct error *error)
+static bool state_at(struct store *store, struct publisher_state *publisher, uint64_t position,
+                     enum delivery_state *ret_state, int *ret_rc, struct error *error)
 {
     struct delivery_row row;
     *ret_rc = 0;
     *ret_state = DELIVERY_SCHEDULED;
     if (position == 0)
         return true;
+    const struct open_position *open = progress_find_open(&publisher->progress, position);
+    if (open != NULL && store->level >= FEATURE_LEVEL_STOP) {
+        *ret_state = open_is_discarded(open) ? DELIVERY_DISCARDED
+                     : open->attempt > 1     ? DELIVERY_RETRYING
+                                             : DELIVERY_PENDING;
+        return true;
+    }
     *ret_rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
     if (*ret_rc == 0) {
         *ret_state = row.state;
@@ -90,7 +96,7 @@ static int snapshot_message(struct store *store, const struct change_subject *su
                             struct encoder *out, struct error *error)
 {
     struct message_place place;
-    const struct publisher_state *publisher;
+    struct publisher_state *publisher;
     uint32_t count = 0;
     /* The message may be in the entry that is being applied. */
     int rc = machine_write_messages(store, error);
@@ -118,9 +124,14 @@ static int snapshot_replay(struct store *store, const struct change_subject *sub
 {
     struct key key = key_of_u32((uint32_t)subject->id);
     struct slice content;
+    struct replay replay;
     int rc = record_get(&store->transaction, DATABASE_REPLAY, key_slice(&key), &content, error);
-    if (rc == 0)
+    if (rc == 0 && replay_row_decode(0, content, &replay) == 0 && replay.request.is_erased) {
+        replay_mask(&replay);
+        replay_row_encode(out, &replay);
+    } else if (rc == 0) {
         encoder_bytes(out, content);
+    }
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 

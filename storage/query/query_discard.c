@@ -2,7 +2,12 @@
 
 #include "storage/query/query_replay.h"
 #include "storage/query/view.h"
-#include "storage/tables/delivery_row.h"
+
+/* Returns when the discard was asked for. One that stops an open delivery takes effect later. */
+static uint64_t decided_ms(const struct delivery *delivery)
+{
+    return delivery->stopped_ms != 0 ? delivery->stopped_ms : delivery->since_ms;
+}
 
 /* ---- The audit log ---- */
 
@@ -74,9 +79,9 @@ static int find_request(struct view *view, struct explain *explain, bool *ret_is
     uint64_t id;
     int rc = cursor_open(&view->transaction, DATABASE_AUDIT, &cursor, error);
     if (rc == 0)
-        rc = seek_time(&cursor, explain->delivery.since_ms, ret_is_recorded, error);
+        rc = seek_time(&cursor, decided_ms(&explain->delivery), ret_is_recorded, error);
     for (uint32_t looks = 0; rc == 0 && (rc = read_row(&cursor, &id, &row, error)) == 0 &&
-                             row.time_ms == explain->delivery.since_ms;
+                             row.time_ms == decided_ms(&explain->delivery);
          looks++) {
         if (has_discarded(&row, explain)) {
             explain->discard =
@@ -99,7 +104,7 @@ static int find_replay(struct view *view, struct explain *explain, uint32_t id, 
                        struct error *error)
 {
     struct replay replay;
-    uint64_t since_ms = explain->delivery.since_ms;
+    uint64_t since_ms = decided_ms(&explain->delivery);
     int rc = query_replay(view, id, arena, &replay, error);
     if (rc == 0 && replay.request.action == REPLAY_DISCARD &&
         replay.publisher_id == explain->delivery.publisher_id && replay.started_ms <= since_ms &&
@@ -120,7 +125,6 @@ static bool has_expired(const struct explain *explain)
 int query_discard(struct view *view, struct explain *explain, struct arena *arena,
                   struct error *error)
 {
-    struct delivery_row row;
     bool is_recorded = false;
     if (explain->message.cancelled && explain->delivery.history_count == 0) {
         explain->discard.cause = DISCARD_BY_CANCEL;
@@ -129,12 +133,8 @@ int query_discard(struct view *view, struct explain *explain, struct arena *aren
     int rc = find_request(view, explain, &is_recorded, arena, error);
     if (rc != 0 || explain->discard.cause != DISCARD_UNKNOWN)
         return rc;
-    rc = delivery_row_get(&view->transaction, explain->delivery.publisher_id, explain->position,
-                          &row, error);
-    if (rc != 0)
-        return rc == ERR_NOT_FOUND ? 0 : rc;
-    if (row.outranks != 0)
-        return find_replay(view, explain, row.outranks, arena, error);
+    if (explain->delivery.outranks != 0)
+        return find_replay(view, explain, explain->delivery.outranks, arena, error);
     if (is_recorded && has_expired(explain))
         explain->discard.cause = DISCARD_BY_AGE;
     return 0;

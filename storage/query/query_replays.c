@@ -116,6 +116,27 @@ static int topic_of(struct view *view, uint32_t publisher_id, struct arena *aren
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* Counts the open deliveries that have the replay's mark. */
+static int count_stopped(struct view *view, struct replay_view *added, struct error *error)
+{
+    const struct replay *replay = &added->replay;
+    struct progress progress = {0};
+    bool may_have = replay->request.action == REPLAY_DISCARD
+                        ? replay->ambiguous > 0
+                        : replay->state == REPLAY_CANCELLED && replay->done < replay->matched;
+    int rc = may_have && added->topic.length > 0
+                 ? view_progress(view, replay->publisher_id, &progress, error)
+                 : 0;
+    added->in_flight = 0;
+    for (uint32_t i = 0; rc == 0 && i < progress.open_count; i++) {
+        const struct open_position *open = &progress.open[i];
+        added->in_flight +=
+            open->cancelled_id == replay->id || (open->is_counted && open->outranks == replay->id);
+    }
+    progress_close(&progress);
+    return rc;
+}
+
 /* Completes the page's next replay, and adds it if the query selects it. The publisher is read only
  * for a running replay, because its counts may take milliseconds. It exists then, because deleting
  * a publisher cancels its replays. */
@@ -132,7 +153,8 @@ static int page_add(struct view *view, const struct replay_query *query, struct 
     int rc = topic_of(view, replay->publisher_id, arena, &added->topic, error);
     if (rc != 0 || (query->reach.length > 0 && !text_list_has(query->reach, added->topic)))
         return rc;
-    if (runs)
+    rc = count_stopped(view, added, error);
+    if (rc == 0 && runs)
         rc = query_publisher(view, replay->publisher_id, arena, publisher, error);
     if (rc != 0)
         return rc;

@@ -45,6 +45,7 @@ struct message_query {
      * link sent it. The two can differ (provenance.h). */
     uint64_t origin_space;
     uint64_t origin_id;
+    bool was_scheduled; /* Only messages that were scheduled for a time after their arrival. */
     uint64_t received_from_ms;
     uint64_t received_to_ms;
     uint64_t processed_from_ms;

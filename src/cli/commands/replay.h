@@ -17,6 +17,9 @@ extern const struct subcommand command_replay_start;
 /* Prints the result of a dry run. */
 void replay_print_count(const json_t *data, bool discards);
 
+/* Warns of what a discard or its dry run cannot stop: requests in flight, and scheduled messages. */
+void discard_warn_of_rest(const json_t *data);
+
 /* A result which says that the caller continues; it is not an exit status. */
 enum { STATUS_CONTINUE = -1 };
 /* Prints how many messages this call would discard, and asks for confirmation on a terminal.
