@@ -102,6 +102,7 @@ struct selection {
     struct publisher_state *publisher;
     struct replay *job;
     struct filter *filter;
+    bool may_be_sent; /* They were open before, so their requests may have begun. */
 };
 
 static int selects_failure(const struct selection *selection, const struct open_position *open,
@@ -171,11 +172,11 @@ static int stop_if_selected(const struct selection *selection, struct open_posit
         return rc;
     open->discarded_ms = selection->store->global.clock_ms;
     open->outranks = job->id;
-    open->is_counted = true;
+    open->is_counted = selection->may_be_sent;
     note_stop(selection->store, selection->publisher, open);
     job->matched++;
     job->done++;
-    job->ambiguous++;
+    ++*(selection->may_be_sent ? &job->ambiguous : &job->discarded);
     return 0;
 }
 
@@ -193,7 +194,7 @@ int stop_by_discard(struct store *store, struct publisher_state *publisher, stru
     int rc = 0;
     if (store->level < FEATURE_LEVEL_STOP || !stops_deliveries(job))
         return 0;
-    const struct selection selection = {store, publisher, job, filter_of_stored(job->filter)};
+    const struct selection selection = {store, publisher, job, filter_of_stored(job->filter), true};
     for (uint32_t i = 0; rc == 0 && i < progress->open_count; i++)
         if (discard_wants_open(job, &progress->open[i]))
             rc = stop_if_selected(&selection, &progress->open[i], error);
@@ -245,7 +246,8 @@ static int stop_opened_by(struct store *store, struct publisher_state *publisher
     int rc = replay_load(store, id, &job, error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    const struct selection selection = {store, publisher, &job, filter_of_stored(job.filter)};
+    const struct selection selection = {store, publisher, &job, filter_of_stored(job.filter),
+                                        false};
     uint64_t matched = job.matched;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct open_position *open = progress_find_open(&publisher->progress, positions[i]);

@@ -5,8 +5,9 @@
  * carries out the stop: a failure, a withdrawal or a takeover.
  *
  * A discard of many messages goes through them in steps. Until it is done, each delivery that is
- * opened is checked against it, so nothing has to wait for the steps. Such a delivery counts as
- * `ambiguous` in the discard's results until it has ended.
+ * opened is checked against it, so nothing has to wait for the steps. Such a delivery is never sent,
+ * and counts as `discarded` at once. One that was already open at the discard's start counts as
+ * `ambiguous` until it has ended.
  *
  * The later decision wins: a retry, or a later replay of the discarded messages, clears the mark of a
  * discard, and no discard that began before takes the delivery again.
