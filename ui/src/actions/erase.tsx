@@ -7,6 +7,7 @@ import { Trouble, useAction } from '../parts/action.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
 import { counted } from '../words/number.ts'
+import { givenUp } from '../words/stopped.ts'
 import { topicPage } from '../words/target.ts'
 
 function byKey(message: Message, dryRun: boolean): Promise<MessageCount> {
@@ -20,19 +21,21 @@ export function Erase(props: { message: Message; onClose: () => void }) {
     const { message } = props
     const [all, setAll] = useState(false)
     const { problem, result: found, run } = useAction<MessageCount>()
+    const alone = useAction<MessageCount>()
     useEffect(() => {
+        void alone.run(() => ask(`api/messages/${message.id}?dry_run=true`, { method: 'DELETE' }))
         if (message.key !== null) void run(() => byKey(message, true))
     }, [])
     const many = found === undefined ? '' : `${found.complete ? '' : 'at least '}${counted(found.messages, 'message')}`
+    const losses = givenUp((all ? found : alone.result) ?? {})
     const erase = async (): Promise<void> => {
-        if (!all) await ask(`api/messages/${message.id}`, { method: 'DELETE' })
-        let erased = all ? 0 : 1
-        for (let more = all; more; ) {
-            const { messages, complete } = await byKey(message, false)
-            erased += messages
-            more = !complete
+        const sum = { messages: 0, undelivered: 0, in_flight: 0 }
+        for (let more = true; more; ) {
+            const part = await (all ? byKey(message, false) : ask<MessageCount>(`api/messages/${message.id}`, { method: 'DELETE' }))
+            for (const name of ['messages', 'undelivered', 'in_flight'] as const) sum[name] += part[name] ?? 0
+            more = all && !part.complete
         }
-        warnings.value = [{ pointer: '', detail: `${counted(erased, 'message was', 'messages were')} erased.` }]
+        warnings.value = [{ pointer: '', detail: `${counted(sum.messages, 'message was', 'messages were')} erased. ${givenUp(sum)}`.trim() }]
         go(topicPage(message.topic), { replace: true })
         refreshAll('api/topics')
     }
@@ -64,8 +67,9 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                     </p>
                 </fieldset>
             )}
+            {losses === '' ? null : <p class="notice">{losses}</p>}
             <p class="soft">
-                The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Copies in existing backups are not erased,
+                The topic’s replays and discards lose the texts and filters that they selected by. The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Copies in existing backups are not erased,
                 nor are copies that were already delivered to targets or to other Postoffice clusters.
             </p>
             <Trouble problem={problem} />

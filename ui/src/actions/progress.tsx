@@ -6,13 +6,14 @@ import { ActionButton } from '../parts/action.tsx'
 import { refreshAll, refreshed } from '../state/resource.ts'
 import { count } from '../words/number.ts'
 import { countedTerm, term } from '../words/portal.ts'
+import { inFlight, scheduledLeft } from '../words/stopped.ts'
 
 /** Counts the messages that were discarded before their turn: they are done without a result. */
 function putBack({ done, delivered, dead, ambiguous, discarded }: Replay): number {
     return delivered == null ? 0 : done - delivered - (dead ?? 0) - (ambiguous ?? 0) - (discarded ?? 0)
 }
 
-const stillSent = 'To stop the messages that went back into the backlog, pause the publisher and discard them again.'
+const stillSent = 'To stop the messages that went back into the backlog, discard them again.'
 
 /** Says how far a replay is, and stops it. */
 export function Progress(props: { replay: Replay }) {
@@ -21,7 +22,7 @@ export function Progress(props: { replay: Replay }) {
     const ended = [
         replay.delivered == null || replay.delivered === 0 ? '' : `${count(replay.delivered)} delivered`,
         replay.dead == null || replay.dead === 0 ? '' : term`${count(replay.dead)} dead again`,
-        replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)} ${term('ambiguous')}`,
+        replay.ambiguous == null || replay.ambiguous === 0 || replay.action === 'discard' ? '' : `${count(replay.ambiguous)} ${term('ambiguous')}`,
         replay.discarded == null || replay.discarded === 0 ? '' : `${count(replay.discarded)} discarded`,
         putBack(replay) === 0 ? '' : `${count(putBack(replay))} put back into the backlog`,
     ].filter((one) => one !== '')
@@ -32,10 +33,9 @@ export function Progress(props: { replay: Replay }) {
                 <small role="status">
                     Cancelled after {countedTerm(replay.done, 'message')}
                     {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
-                    {of === null || of === replay.done || replay.target == null ? '' : '. Requests that are in flight still count.'}
                 </small>
                 {putBack(replay) === 0 ? null : <small class="why hold">{term(stillSent)}</small>}
-                <SpaceNotes replay={replay} />
+                <Notes replay={replay} />
             </div>
         )
     }
@@ -52,16 +52,18 @@ export function Progress(props: { replay: Replay }) {
                     : `${count(replay.done)} of ${count(of)}`}
                 {ended.length === 0 ? '' : `: ${ended.join(', ')}`}
             </small>
-            <SpaceNotes replay={replay} />
+            <Notes replay={replay} />
         </div>
     )
 }
 
-/** Says what a lack of space does to the replay. */
-function SpaceNotes(props: { replay: Replay }) {
+/** Says what the replay could not stop, and what a lack of space does to it. */
+function Notes(props: { replay: Replay }) {
     const missed = props.replay.missed ?? 0
+    const unstopped = `${inFlight(props.replay.in_flight)} ${scheduledLeft(props.replay.scheduled_left)}`.trim()
     return (
         <>
+            {unstopped === '' ? null : <small class="why hold">{unstopped}</small>}
             {props.replay.waits_for_space === true ? <small class="why hold">Waiting for space in the store.</small> : null}
             {missed === 0 ? null : (
                 <small class="why hold">Missed up to {countedTerm(missed, 'message')}, removed by retention or a quota.</small>

@@ -107,7 +107,7 @@ export interface paths {
         post?: never;
         /**
          * Erase a message
-         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded.
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. The topic's replays and discards lose their selectors `q` and `filter`, also in the audit log.
          */
         delete: operations["eraseMessage"];
         options?: never;
@@ -178,7 +178,7 @@ export interface paths {
         put?: never;
         /**
          * Retry a message
-         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. To send a delivered message again, start a replay. A message that still waits for its first attempt is refused. While the publisher is paused, a retried message waits like any other. While its circuit breaker is open, the message counts as untried, and is one of the next probes. A publisher with an order and `PUT`, `PATCH` or `delete_when` refuses a message that could overwrite a later one, and otherwise puts it back into its place. Elsewhere, a retried message ignores ordering and `expire_after_seconds`, unless it still blocks an order. It then keeps both its place and its time limit. If that limit has passed, for example during a pause, the message becomes a dead letter, and a second retry sends it.
+         * @description Sends a dead, ambiguous or retrying delivery now. A discarded delivery is sent only if `publisher` names it, or if the message has no other delivery to retry. That also undoes the discard of a delivery that is still in flight. To send a delivered message again, start a replay. A message that still waits for its first attempt is refused. While the publisher is paused, a retried message waits like any other. While its circuit breaker is open, the message counts as untried, and is one of the next probes. A publisher with an order and `PUT`, `PATCH` or `delete_when` refuses a message that could overwrite a later one, and otherwise puts it back into its place. Elsewhere, a retried message ignores ordering and `expire_after_seconds`, unless it still blocks an order. It then keeps both its place and its time limit. If that limit has passed, for example during a pause, the message becomes a dead letter, and a second retry sends it.
          */
         post: operations["retryMessage"];
         delete?: never;
@@ -204,7 +204,7 @@ export interface paths {
         put?: never;
         /**
          * Discard a message
-         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation. A discard skips deliveries that are in flight or delivered, and still succeeds if it discards another one, so check `deliveries` in the response.
+         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation. A request that is in flight may still succeed. If it fails, the delivery is discarded. The response is 200 if at least one delivery was discarded at once, so check its `deliveries`.
          */
         post: operations["discardMessage"];
         delete?: never;
@@ -305,7 +305,7 @@ export interface paths {
         put?: never;
         /**
          * Erase the messages of an ordering key
-         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded.
+         * @description The payload, ordering key, attributes and stored responses are never again served, sent or backed up. Unfinished deliveries count as discarded. The topic's replays and discards lose their selectors `q` and `filter`, also in the audit log.
          */
         post: operations["eraseMessages"];
         delete?: never;
@@ -812,7 +812,7 @@ export interface paths {
         post?: never;
         /**
          * Cancel a replay
-         * @description Requests in flight are finished. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent: the replay ends all the same, but the response is 409. That happens only behind a message that is still pending, and at a link. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
+         * @description Requests in flight are finished, but not retried. The replay's other queued messages return to their former state, and no longer count in `matched`. Discarded messages that the replay has put back into the backlog are still sent: the replay ends all the same, but the response is 409. That happens only behind a message that is still pending, and at a link. Messages that wait for a retry return too, and a dead letter gets its old `processed_at` back. The time in the replay counts towards `dead_letter_seconds` and retention, so a message that has outlived them is removed soon after the cancel. For a large replay, the states take a few seconds to return. Meanwhile `matched` falls until it equals `done`, and dry runs at this publisher have `"complete": false`.
          */
         delete: operations["cancelReplay"];
         options?: never;
@@ -2907,6 +2907,11 @@ export interface components {
                 /** @description Present if the message waits behind a replay. */
                 behind_replay?: boolean;
                 /**
+                 * @description The request in flight is not retried, because the message was discarded, or its replay was cancelled.
+                 * @enum {string}
+                 */
+                stopped?: "discard" | "cancel";
+                /**
                  * @description What has discarded the message: a request for this message, a replay that discards, the disabling of the publisher, a cancel, or the option `dead_letter_seconds`. `unknown`: the replay or the audit log's entry is no longer stored.
                  * @enum {string}
                  */
@@ -3037,7 +3042,44 @@ export interface components {
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
         };
+        CancelSelection: {
+            /** @description The ordering key. */
+            key: string;
+            /** @description true: also discard the key's scheduled messages that are already due, wherever they are not yet delivered. */
+            discard_due?: boolean | null;
+            /** @description true: only count, change nothing. */
+            dry_run?: boolean | null;
+        };
+        CancelCount: {
+            /**
+             * Format: int64
+             * @description The number of messages that were cancelled, or would be in a dry run.
+             */
+            messages: number;
+            /** @description false: there may be more. Send the request again, unless it is a dry run. */
+            complete: boolean;
+            /**
+             * Format: int64
+             * @description The key's scheduled messages that were already due, and still pending or retrying. They are sent, unless you give `discard_due`.
+             */
+            due?: number;
+            /**
+             * Format: int64
+             * @description With `discard_due`: the requests that were in flight for those. They may still succeed, but are not retried.
+             */
+            in_flight?: number;
+        };
         MessageCount: {
+            /**
+             * Format: int64
+             * @description Those of `messages` that at least one publisher had not settled yet. They are never sent.
+             */
+            undelivered?: number;
+            /**
+             * Format: int64
+             * @description The requests that were in flight for those. They may still succeed.
+             */
+            in_flight?: number;
             /**
              * Format: int64
              * @description The number of messages that were changed, or would be in a dry run.
@@ -3060,7 +3102,7 @@ export interface components {
             received_from?: string | null;
             /** @description Only messages that were received at or before this time. */
             received_to?: string | null;
-            /** @description One state or an array of states. For `send`, the default is ambiguous, dead, delivered and filtered, within the publisher's filter: discarded messages are sent only if you name that state. For `discard`, it is pending, retrying, ambiguous and dead. */
+            /** @description One state or an array of states. For `send`, the default is ambiguous, dead, delivered and filtered, within the publisher's filter: discarded messages are sent only if you name that state. For `discard`, it is pending, retrying, ambiguous and dead. A discard that names `scheduled` also cancels scheduled messages, if the topic has no other publisher. It then takes no `from`, and `to` only as an id. */
             state?: components["schemas"]["DeliveryState"][] | components["schemas"]["DeliveryState"] | null;
             /** @description Only deliveries whose last error is of this class. */
             class?: components["schemas"]["FailureClass"] | null;
@@ -3345,6 +3387,8 @@ export interface components {
             q: string | null;
             /** @description The publisher's filter holds although `state` names filtered. */
             apply_filter?: boolean;
+            /** @description true: an erasure has masked `key` and `q`, and removed `filter`. */
+            erased?: boolean;
             /** @description The filter that messages must match. */
             filter: components["schemas"]["Filter"] | null;
         };
@@ -3411,7 +3455,7 @@ export interface components {
             dead: number | null;
             /**
              * Format: int64
-             * @description Those whose outcome is unknown.
+             * @description Those whose outcome is unknown. A discard counts its requests in flight here until they end.
              */
             ambiguous: number | null;
             /**
@@ -3424,6 +3468,18 @@ export interface components {
              * @description Messages of its range that retention or a quota removed before the replay reached them. It is an upper bound, because the replay might not have selected them.
              */
             missed?: number | null;
+            /**
+             * Format: int64
+             * @description The scheduled messages that a discard has selected but left, because the topic has other publishers.
+             */
+            scheduled_left?: number;
+            /**
+             * Format: int64
+             * @description The requests that are still in flight for messages that this discard, or the cancel of this replay, has stopped. They may succeed, but are not retried.
+             */
+            in_flight?: number;
+            /** @description Only in the response that starts the replay: as in a dry run. */
+            held?: components["schemas"]["ReplayHeld"] | null;
             /** @description Whether it queues no further messages until the store has more space. */
             waits_for_space?: boolean;
             /**
@@ -3463,6 +3519,18 @@ export interface components {
                 next_attempt_at: string | null;
             } | null;
         };
+        /** @description The selected messages that a replay skips, because other replays have queued them. They are not sent if you cancel those replays. */
+        ReplayHeld: {
+            /**
+             * Format: int64
+             * @description The number of these messages.
+             */
+            messages: number;
+            /** @description false: there may be more, because not all were examined, or another replay is still queuing. */
+            complete: boolean;
+            /** @description The ids of up to eight of those replays. */
+            replays: number[];
+        };
         ReplayTried: {
             /**
              * Format: int64
@@ -3474,6 +3542,18 @@ export interface components {
              * @description How many of them wait, and may yet be excluded by the filter.
              */
             unexamined?: number;
+            /**
+             * Format: int64
+             * @description How many of them are being sent. A discard does not recall those requests, but they are not retried.
+             */
+            in_flight?: number;
+            /**
+             * Format: int64
+             * @description The scheduled messages that a discard selects but would leave, because the topic has other publishers. They are not in `matched`.
+             */
+            scheduled_left?: number;
+            /** @description What other replays hold of this one's messages; null: nothing. */
+            held?: components["schemas"]["ReplayHeld"] | null;
             /**
              * Format: int64
              * @description How many of them the publisher's current filter excludes, or `collapse_seconds` skips.
@@ -4634,7 +4714,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description Nothing was discarded: the message has no delivery to discard, its remaining deliveries are in flight, or it is scheduled and `publisher` was given. */
+            /** @description Nothing was discarded yet. The message has no delivery to discard, or it is scheduled and `publisher` was given. Or all its remaining deliveries are in flight: those are discarded if they fail. */
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
@@ -4885,7 +4965,7 @@ export interface operations {
                  *       "dry_run": true
                  *     }
                  */
-                "application/json": components["schemas"]["KeySelection"];
+                "application/json": components["schemas"]["CancelSelection"];
             };
         };
         responses: {
@@ -4896,7 +4976,7 @@ export interface operations {
                 };
                 content: {
                     "application/json": {
-                        data: components["schemas"]["MessageCount"];
+                        data: components["schemas"]["CancelCount"];
                     };
                 };
             };

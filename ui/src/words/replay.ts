@@ -23,7 +23,9 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
     // The server fills these in if a replay names no state.
     const isUsual = [...states ].sort().join() === 'ambiguous,dead,delivered,filtered' &&
                     request.apply_filter === true
+    const isEverything = replay.action === 'discard' && states.length === 5
     const which = isUsual ? 'delivered and failed'
+                  : isEverything ? 'scheduled and undelivered'
                   : states.length === 0
                       ? usual
                       : `the ${list(states.map((state) => words[state] ?? term(state)))}`
@@ -41,6 +43,7 @@ export function askedFor(replay: Replay, now: Date, zone: Zone): string {
         request.key == null ? '' : `key ${request.key}`,
         request.q == null ? '' : `containing “${request.q}”`,
         request.filter == null ? '' : 'matching a filter',
+        request.erased === true ? 'selectors erased' : '',
     ].filter((one) => one !== '')
     return `${verb} ${which} ${term('messages')}${conditions.length === 0 ? '' : ` (${conditions.join(', ')})`}.`
 }

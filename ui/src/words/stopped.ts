@@ -1,0 +1,34 @@
+/* What a discard, a cancel or an erasure could not stop, and what a replay leaves to others. */
+import type { MessageCount, Replay } from '../api/schema.ts'
+import { count, counted } from './number.ts'
+import { countedTerm, term } from './portal.ts'
+import { list } from './sentence.ts'
+
+export function inFlight(requests = 0): string {
+    if (requests === 0) return ''
+    return `${counted(requests, 'request is', 'requests are')} in flight. ${requests === 1 ? 'It may still succeed, but is' : 'They may still succeed, but are'} not retried.`
+}
+
+export function scheduledLeft(left = 0): string {
+    if (left === 0) return ''
+    const them = left === 1 ? 'it' : 'them'
+    return `${countedTerm(left, 'scheduled message')} will still be sent, because ${term('other publishers')} get ${them} too. To cancel ${them} for all, tick and discard ${them}.`
+}
+
+export function scheduledTaken(taken = 0): string {
+    if (taken === 0) return ''
+    return `${count(taken)} of them ${taken === 1 ? 'is' : 'are'} scheduled, and will be cancelled. A replay does not send cancelled ${term('messages')}.`
+}
+
+export function heldByOthers(held: Replay['held']): string {
+    if (held == null) return ''
+    const others = list(held.replays.map((id) => `replay ${id}`), 'or')
+    const what = held.messages === 0 ? `the ${term('messages')} that ${others} queues first` : `${held.complete ? '' : 'at least '}${countedTerm(held.messages, 'message')} that ${others} has queued`
+    return `This replay skips ${what}. If you cancel that replay, start this one again.`
+}
+
+/** Says what an erasure gives up. */
+export function givenUp({ undelivered = 0, in_flight: requests = 0 }: Pick<MessageCount, 'undelivered' | 'in_flight'>): string {
+    const lost = undelivered === 0 ? '' : `Erasing discards ${counted(undelivered, 'undelivered message')}, even a deletion that a target still needs.`
+    return `${lost} ${inFlight(requests)}`.trim()
+}
