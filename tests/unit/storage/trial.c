@@ -466,11 +466,12 @@ static void do_unpark(struct trial *trial)
 static void one_of_those(struct trial *trial, struct command_decision *decision)
 {
     static const enum naive_status statuses[] = {
-        NAIVE_AMBIGUOUS, NAIVE_AMBIGUOUS, NAIVE_DEAD, NAIVE_WAITING, NAIVE_PARKED, NAIVE_DISCARDED,
+        NAIVE_AMBIGUOUS, NAIVE_AMBIGUOUS, NAIVE_DEAD, NAIVE_WAITING,
+        NAIVE_PARKED,    NAIVE_DISCARDED, NAIVE_OPEN,
     };
     uint64_t position;
     uint32_t id = live_publisher(trial);
-    if (pick(trial, id, statuses[below(trial, 6)], &position, 1) == 1 &&
+    if (pick(trial, id, statuses[below(trial, 7)], &position, 1) == 1 &&
         trial->naive->at[position] != 0) {
         decision->message_id = trial->naive->at[position];
         decision->publisher_id = id;
@@ -538,6 +539,16 @@ static bool discard_and_retry(struct trial *trial)
     return false;
 }
 
+/* Returns the position of a publisher's last open delivery that a discard has stopped; 0: none. */
+static uint64_t last_stopped(struct trial *trial, uint32_t id)
+{
+    const struct naive_publisher *publisher = naive_find(trial->naive, id);
+    uint64_t position = publisher == NULL ? 0 : trial->naive->sequence;
+    while (position > 0 && publisher->cells[position].stopped_ms == 0)
+        position--;
+    return position;
+}
+
 static void do_decision(struct trial *trial)
 {
     bool discard = below(trial, 2) == 0;
@@ -550,6 +561,11 @@ static void do_decision(struct trial *trial)
         decision.publisher_id = live_publisher(trial);
     if (below(trial, 2) == 0)
         one_of_those(trial, &decision);
+    uint64_t stopped = last_stopped(trial, decision.publisher_id);
+    if (stopped != 0 && below(trial, 2) == 0)
+        decision = (struct command_decision){.message_id = trial->naive->at[stopped],
+                                             .publisher_id =
+                                                 below(trial, 3) == 0 ? 0 : decision.publisher_id};
     if (below(trial, 6) == 0)
         decision = (struct command_decision){.message_id = one_scheduled(trial)};
     if (trial->naive->sequence == NAIVE_MESSAGES)
@@ -587,6 +603,26 @@ static void do_decision_step(struct trial *trial)
 
 /* ---- Replays ---- */
 
+/* Apply itself checks a discard's selectors against the open deliveries. */
+static void add_selectors(struct trial *trial, struct command_replay_start *start)
+{
+    struct replay_request *request = &start->request;
+    if (!trial->naive->has_level_15 && below(trial, 8) != 0)
+        request->states &= ~(1u << DELIVERY_SCHEDULED);
+    if (below(trial, 2) == 0) {
+        start->from = 0;
+        start->upto = UINT64_MAX;
+    }
+    if (below(trial, 4) == 0)
+        request->key = fixture_key_text((int)below(trial, FIXTURE_KEYS));
+    if (below(trial, 4) == 0)
+        request->text = slice_of(trial->response, 100);
+    if (below(trial, 4) == 0)
+        start->filter = slice_text("{\"attributes\":{\"k\":\"v\"}}");
+    if (below(trial, 4) == 0)
+        request->to.id = below(trial, (uint32_t)trial->naive->sequence + 1);
+}
+
 static void do_replay_start(struct trial *trial)
 {
     struct command_replay_start start = {.publisher_id = live_publisher(trial),
@@ -599,6 +635,8 @@ static void do_replay_start(struct trial *trial)
         start.request =
             (struct replay_request){.action = below(trial, 2) == 0 ? REPLAY_DISCARD : REPLAY_SEND,
                                     .states = below(trial, 2) == 0 ? 0 : below(trial, 256)};
+    if (start.request.action == REPLAY_DISCARD)
+        add_selectors(trial, &start);
     if (trial->naive->replay_count == NAIVE_REPLAYS)
         return;
     command_replay_start_encode(&trial->entry, trial->now_ms, &start);
@@ -642,6 +680,51 @@ static void discard_replayed(struct trial *trial, uint32_t publisher_id)
     }
 }
 
+/* Takes a discard through some of the scheduled messages. */
+static void do_schedule_step(struct trial *trial, const struct replay *job)
+{
+    struct naive *naive = trial->naive;
+    const uint64_t ids[] = {one_scheduled(trial), one_scheduled(trial)};
+    struct command_records records = {
+        .topic_id = below(trial, 10) == 0 ? any_topic(trial)
+                                          : naive->publishers[job->publisher_id].topic_id,
+        .count = job->schedule.takes ? below(trial, 3) : 0,
+        .ids = ids,
+        .step = {.replay_id = job->id,
+                 .left = job->schedule.takes ? 0 : below(trial, 3),
+                 .from = job->schedule.cursor + (below(trial, 10) == 0),
+                 .next = below(trial, 2) == 0 ? 0 : job->schedule.cursor + below(trial, 50)}};
+    if (naive->sequence + records.count > NAIVE_MESSAGES)
+        return;
+    command_records_encode(&trial->entry, COMMAND_CANCEL, trial->now_ms, &records);
+    expect(trial, naive_cancel(naive, &records));
+}
+
+/* By chance alone, a replay's step would seldom meet a stopped delivery. */
+static void do_unstop(struct trial *trial)
+{
+    struct naive *naive = trial->naive;
+    uint32_t id = live_publisher(trial);
+    uint64_t position = last_stopped(trial, id);
+    const struct command_replay_start start = {
+        .publisher_id = id,
+        .from = position,
+        .upto = position,
+        .detailed = true,
+        .request.states = 1u << (below(trial, 4) == 0 ? DELIVERY_DEAD : DELIVERY_DISCARDED)};
+    const struct command_replay_step step = {.replay_id = naive->replay_count + 1,
+                                             .from = position,
+                                             .upto = position,
+                                             .count = 1,
+                                             .positions = &position};
+    if (position == 0 || naive->replay_count == NAIVE_REPLAYS)
+        return;
+    command_replay_start_encode(&trial->entry, trial->now_ms, &start);
+    expect(trial, naive_replay_start(naive, &start));
+    command_replay_step_encode(&trial->entry, trial->now_ms, &step);
+    expect(trial, naive_replay_step(naive, &step));
+}
+
 static void do_replay_step(struct trial *trial)
 {
     struct naive *naive = trial->naive;
@@ -650,6 +733,10 @@ static void do_replay_step(struct trial *trial)
     if (id == 0 || id > NAIVE_REPLAYS)
         return;
     struct replay job = naive->replays[id];
+    if (job.schedule.cursor != 0 && below(trial, 8) != 0) {
+        do_schedule_step(trial, &job);
+        return;
+    }
     struct command_replay_step step = {.replay_id = id,
                                        .from = job.cursor,
                                        .upto = job.cursor + below(trial, 60),
@@ -789,6 +876,7 @@ static const struct {
     {do_topic_update, 2},    {do_topic_delete, 1}, {do_topic_purge, 1}, {do_circuit, 2},
     {do_release, 8},         {do_expire, 5},       {do_unpark, 30},     {do_decision, 16},
     {do_decision_step, 4},   {do_replay_start, 3}, {do_replay_step, 9}, {do_replay_cancel, 1},
+    {do_unstop, 3},
 };
 
 void trial_do_any(struct trial *trial)

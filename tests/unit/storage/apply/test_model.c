@@ -104,6 +104,12 @@ static void test_level_8_stays_as_it_was(void **state)
     compare(8, STEPS / 3);
 }
 
+/* Members of 3.0.0 may apply the same entries. */
+static void test_level_14_stays_as_it_was(void **)
+{
+    compare(14, STEPS / 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,6 +119,7 @@ int main(void)
         cmocka_unit_test(test_level_6_stays_as_it_was),
         cmocka_unit_test(test_level_7_stays_as_it_was),
         cmocka_unit_test(test_level_8_stays_as_it_was),
+        cmocka_unit_test(test_level_14_stays_as_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
