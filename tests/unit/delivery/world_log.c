@@ -128,6 +128,9 @@ static void tell_scheduler(struct world *world, const struct command *command,
 {
     struct command_pause pause;
     uint32_t id;
+    scheduler_stopped(world->scheduler, result, world->now_ms);
+    if (command->type == COMMAND_OUTCOMES || command->type == COMMAND_WITHDRAW)
+        scheduler_keys_changed(world->scheduler, false, result, world->now_ms);
     if (result->reordered_id != 0)
         scheduler_decided(world->scheduler, result->reordered_id, world->now_ms);
     if (result->dropped > 0 || result->unparked || command->type == COMMAND_ERASE)
