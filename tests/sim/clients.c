@@ -105,7 +105,7 @@ static void encode(struct node *node, const struct client *client, uint32_t topi
 {
     if (client->action == ACTION_PUBLISH)
         encode_messages(node, client, topic_id, out);
-    else
+    else if (!operator_stops_encode(node, client, out))
         operator_encode(node, client, topic_id, out);
 }
 

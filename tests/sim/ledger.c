@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "ledger_internal.h"
+#include "oracle_stop.h"
 #include "trace.h"
 
 #include <stdlib.h>
@@ -10,6 +11,7 @@ struct ledger *ledger_new(void)
 {
     struct ledger *ledger = memory_new_zeroed(1, sizeof *ledger);
     ledger->model = model_new();
+    ledger->stops = stops_new();
     ledger->tracks = memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->tracks);
     ledger->drafts = memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->drafts);
     return ledger;
@@ -18,6 +20,7 @@ struct ledger *ledger_new(void)
 void ledger_free(struct ledger *ledger)
 {
     model_free(ledger->model);
+    free(ledger->stops);
     free(ledger->entries);
     free(ledger->tracks);
     free(ledger->drafts);
@@ -111,6 +114,13 @@ static void record_discard(struct world *world, const struct command_result *res
     world->result->totals.unscheduled++;
 }
 
+static void record_cancel(struct world *world, const struct command_result *result)
+{
+    for (uint32_t i = 0; i < result->count; i++)
+        leave_schedule(world, result->position + i, result->topic_id);
+    world->result->totals.swept_scheduled += result->count;
+}
+
 const struct message_spec *ledger_message(const struct ledger *ledger, uint64_t position)
 {
     return &ledger->tokens[ledger->token_at[position]].message_spec;
@@ -182,6 +192,9 @@ static void tell(struct world *world, const struct command *command,
     case COMMAND_DISCARD:
         record_discard(world, result);
         break;
+    case COMMAND_CANCEL:
+        record_cancel(world, result);
+        break;
     case COMMAND_TAKEOVER:
         record_takeover(world, entry->term, entry->index);
         break;
@@ -190,6 +203,8 @@ static void tell(struct world *world, const struct command *command,
             ledger_record_delivery(world, command, result, entry, arena);
         break;
     }
+    if (!world_is_red(world))
+        oracle_stop_applied(world, command, result, entry->index);
 }
 
 /* ---- Entries ---- */

@@ -42,6 +42,8 @@ struct model_delivery {
     bool cancelled; /* Its message is. */
     uint32_t used;  /* Attempts since the last decision. */
     uint32_t holds;
+    bool is_stopped;    /* It is open, and discarded. */
+    uint64_t marked_ms; /* The last change of that. */
     uint64_t reverted_ms;
     bool revertible; /* A cancel of its replay brings its former state back. */
     uint32_t replay_id;
@@ -51,6 +53,14 @@ struct model_delivery {
 };
 struct model_delivery model_delivery(const struct model *model, uint32_t publisher_id,
                                      uint64_t position);
+/* What a user sees of a message at a publisher. A stopped delivery counts as discarded. */
+struct model_shown {
+    bool exists;
+    bool is_open;
+    bool is_cancelled; /* Its message is. */
+    enum delivery_state state;
+};
+struct model_shown model_shown(const struct model *model, uint32_t publisher_id, uint64_t id);
 /* Returns the id of the message at a position; 0: none. */
 uint64_t model_id_at(const struct model *model, uint64_t position);
 /* Returns a message's position; 0: none yet. */

@@ -29,7 +29,37 @@ struct model_delivery model_delivery(const struct model *model, uint32_t publish
     told.due_ms = cell->due_ms;
     told.since_ms = cell->since_ms;
     told.reverted_ms = cell->reverted_ms;
+    told.is_stopped = cell->stopped_ms != 0;
+    told.marked_ms = cell->marked_ms;
     return told;
+}
+
+struct model_shown model_shown(const struct model *model, uint32_t publisher_id, uint64_t id)
+{
+    static const enum delivery_state states[NAIVE_STATUSES] = {
+        [NAIVE_UNSEEN] = DELIVERY_PENDING,      [NAIVE_OPEN] = DELIVERY_PENDING,
+        [NAIVE_WAITING] = DELIVERY_RETRYING,    [NAIVE_DEAD] = DELIVERY_DEAD,
+        [NAIVE_AMBIGUOUS] = DELIVERY_AMBIGUOUS, [NAIVE_DELIVERED] = DELIVERY_DELIVERED,
+        [NAIVE_FILTERED] = DELIVERY_FILTERED,   [NAIVE_PARKED] = DELIVERY_PENDING,
+        [NAIVE_DISCARDED] = DELIVERY_DISCARDED,
+    };
+    const struct naive_publisher *publisher = &model->naive->publishers[publisher_id];
+    const struct naive_message *message = &model->naive->messages[id];
+    if (!publisher->exists || message->topic_id != publisher->topic_id || message->gone)
+        return (struct model_shown){};
+    if (message->position == 0)
+        return (struct model_shown){.exists = true, .state = DELIVERY_SCHEDULED};
+    const struct naive_cell *cell = &publisher->cells[message->position];
+    struct model_shown shown = {.exists =
+                                    naive_wants(model->naive, publisher_id, message->position),
+                                .is_open = cell->status == NAIVE_OPEN,
+                                .is_cancelled = message->cancelled,
+                                .state = states[cell->status]};
+    if (shown.is_open && cell->attempts > 1)
+        shown.state = DELIVERY_RETRYING;
+    if (cell->stopped_ms != 0)
+        shown.state = DELIVERY_DISCARDED;
+    return shown;
 }
 
 uint64_t model_id_at(const struct model *model, uint64_t position)

@@ -13,6 +13,7 @@
  *   no request starts in a pause, for a deleted publisher, against Retry-After
  *     or beyond the rate; under at_most_once nothing reaches its receiver twice
  *     unless an operator asked for it; scheduled messages wait for their time
+ *   no request begins for a message that a user has stopped (oracle_stop.h)
  *   nothing is granted to a receiver that does not poll (pullers.c)
  *   in the log: filters, orderings, attempt limits (ledger_delivery.c); replays
  *     take exactly what they were asked for (ledger_replay.c); only unneeded or

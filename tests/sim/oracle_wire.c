@@ -1,6 +1,7 @@
 /* The invariants of requests: who may send what, and when. */
 #include "oracle.h"
 
+#include "oracle_stop.h"
 #include "trace.h"
 #include "world.h"
 
@@ -185,12 +186,9 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
     struct model_delivery told = ledger_delivery(ledger, id, position);
     trace(world, TRACE_SEND, node->id, id, position, send->doubt);
     check_leader(node, id, position);
-    if (ledger->erased_index[position] != 0) {
-        if (ledger->erased_index[position] <= catalog_applied_index(node->catalog))
-            oracle_violate(world, "publisher %u: position %lu is erased, and sent", id,
-                           (unsigned long)position);
-        return;
-    }
+    oracle_stop_sends(node, send);
+    if (ledger->erased_index[position] != 0)
+        return; /* The node has yet to apply the erasure. */
     if (publisher->exists)
         check_filter(node, id, position);
     if (publisher->exists && !track->open)
@@ -243,7 +241,7 @@ void oracle_reaches(struct world *world, uint32_t publisher_id, uint64_t positio
                        "publisher %u: position %lu reaches its receiver once "
                        "more, unmarked",
                        publisher_id, (unsigned long)position);
-    if (track->reached > 1 && publisher->versions[0].guarantee == AT_MOST_ONCE)
+    if (track->reached > 1 + track->unstopped && publisher->versions[0].guarantee == AT_MOST_ONCE)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
                        "more, and nobody has decided so",

@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "batches.h"
+#include "oracle_stop.h"
 #include "trace.h"
 #include "world.h"
 
@@ -176,6 +177,8 @@ static bool reject_batch(struct request *request, uint64_t work_ms)
     if (request->count == 1 || request->has_batch || poison == 0 ||
         status_of(poison) != STATUS_REJECTED)
         return false;
+    for (uint32_t i = 0; i < request->count; i++)
+        oracle_stop_sends(request->event.owner, &request->sends[i]);
     world->result->totals.split++;
     answer(request, ATTEMPT_HTTP_4XX, STATUS_REJECTED, work_ms + 1);
     return true;

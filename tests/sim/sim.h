@@ -91,6 +91,10 @@ struct sim_options {
     X(topics_deleted, "topics deleted")                                                            \
     X(released, "scheduled messages released")                                                     \
     X(unscheduled, "scheduled messages discarded")                                                 \
+    X(swept_scheduled, "scheduled messages that discards of many have taken")                      \
+    X(stopped, "open deliveries discarded")                                                        \
+    X(arrived_stopped, "of these that ended as delivered")                                         \
+    X(unstopped, "of these whose stop was undone")                                                 \
     X(attempts, "messages sent to receivers")                                                      \
     X(batched, "messages that followed another in its request")                                    \
     X(split, "batches that were rejected")                                                         \

@@ -7,6 +7,7 @@
 #include "ledger.h"
 #include "network.h"
 #include "node.h"
+#include "operator_stops.h"
 #include "oracle.h"
 #include "receivers.h"
 #include "sim.h"
@@ -37,6 +38,7 @@ struct world {
     unsigned key_edition;     /* The file of keys that the operator is giving to all nodes. */
     struct node nodes[NODES_MAX];
     struct clients clients;
+    struct discard_spec discard; /* Of the operator's current action. */
     struct receivers receivers;
     struct pullers pullers;
     struct ledger *ledger;
