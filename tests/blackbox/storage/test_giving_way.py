@@ -132,6 +132,7 @@ def leave_room(nodes, room_bytes):
 @release_only
 @pytest.mark.nightly
 @pytest.mark.long
+@pytest.mark.large_entries
 @pytest.mark.parametrize("small", [(1, 2, 3), (2, 3)], ids=["equal", "small-followers"])
 def test_a_cluster_gives_up_history_and_then_refuses_only_the_backlog(volumes, new_cluster, small):
     cluster = new_cluster(*PATIENT, make=on_small_disks(volumes, *small, size=900 * MIB))
@@ -142,10 +143,10 @@ def test_a_cluster_gives_up_history_and_then_refuses_only_the_backlog(volumes, n
     leader.topic("busy")
     leader.publisher(NOWHERE, "busy", filter=NOTHING)
     first = publish_settled(leader, 1, 900_000, 900 * MIB)
-    publish_settled(leader, 100, 900_000, 900 * MIB)
+    publish_settled(leader, 170, 900_000, 900 * MIB)
     cluster.wait_agreement()
-    leave_room([cluster.nodes[number - 1] for number in small], 450 * MIB)
-    publish_settled(leader, 600, 900_000, 0.9 * 540 * MIB)
+    leave_room([cluster.nodes[number - 1] for number in small], 390 * MIB)
+    publish_settled(leader, 500, 900_000, 0.9 * 540 * MIB)
     assert leader.get(f"/api/messages/{first}").status == 404
 
     assert fill(leader, "large", 900_000).json()["topic"] == "large"
@@ -153,6 +154,6 @@ def test_a_cluster_gives_up_history_and_then_refuses_only_the_backlog(volumes, n
     assert backlog > 450 and post(leader, "small").status == 200
     leader.kill()
     leader = cluster.wait_leader()
-    assert trouble(leader, "topic_full")["topic"] == "large"
-    assert post(leader, "small", identity="2").status == 200
     assert leader.publisher_state(1)["backlog"] == backlog
+    assert fill(leader, "large", 900_000).json()["topic"] == "large"  # Its disk may have more room.
+    assert post(leader, "small", identity="2").status == 200
