@@ -126,6 +126,13 @@ def after_the_jump(node, receiver):
     return ids
 
 
+def start_without_grace(node):
+    """Retention ignores the time before a start for an hour. A second start saves that hour."""
+    node.start().topic("written-after-the-start")
+    assert node.stop() == 0
+    return node.start()
+
+
 def once_it_is_believed(node, receiver, waiting, old, ids):
     """What an earlier process has stored has aged by the jump, and nothing else has."""
     wait_until(lambda: node.get(f"/api/messages/{old}").status == 404, "the old one is removed")
@@ -154,8 +161,7 @@ def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, o
     ids = after_the_jump(node, receiver)
     node.stop()
     clock.set("-20d" if off else "+0")
-    node.start()
-    once_it_is_believed(node, receiver, waiting, old, ids)
+    once_it_is_believed(start_without_grace(node), receiver, waiting, old, ids)
 
 
 @pytest.mark.release_only("two libraries that want to be the first")
@@ -211,7 +217,7 @@ def test_a_machine_that_starts_with_its_old_time(new_node, receiver, tmp_path):
     node.wait_log("clock has jumped ahead")
     node.topic("written-after-the-hold-began")
     node.stop()
-    once_it_is_believed(node.start(), receiver, waiting, old, ids)
+    once_it_is_believed(start_without_grace(node), receiver, waiting, old, ids)
 
 
 @pytest.mark.release_only("two libraries that want to be the first")
