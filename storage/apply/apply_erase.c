@@ -1,5 +1,6 @@
 /* Applies ERASE: removes messages whatever their state, and what other records say of them. */
 #include "storage/apply/apply.h"
+#include "storage/apply/apply_replay_order.h"
 
 #include "storage/model/audit.h"
 #include "storage/tables/expiry.h"
@@ -21,13 +22,18 @@ static int discard_everywhere(struct store *store, const struct topic_state *top
          rc == 0 && (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;) {
         struct open_position *open = progress_find_open(&publisher->progress, message->position);
         bool is_discarded = false;
+        bool is_unexamined = message->position >= publisher->progress.next;
         result->in_flight += open != NULL;
         if (open != NULL)
             rc = delivery_withdraw(store, publisher, open, error);
         if (rc == 0 && message->position >= publisher->progress.start)
             rc = delivery_discard(store, publisher, message->position, message->key, &is_discarded,
                                   error);
-        was_undelivered |= open != NULL || (is_discarded && !message->cancelled);
+        if (!was_undelivered && is_discarded && !message->cancelled)
+            was_undelivered =
+                !is_unexamined || !message_is_excluded(&store->transaction, message->id,
+                                                       machine_filter(store, publisher));
+        was_undelivered |= open != NULL;
     }
     result->undelivered += was_undelivered;
     return rc;
@@ -100,50 +106,62 @@ static int remove_messages(struct store *store, struct topic_state *topic,
 /* ---- Other records ---- */
 
 /* Appends the row without its erased parts. Returns false if the row need not change. */
-typedef bool redact_function(const struct store *store, struct slice content, struct encoder *out);
+typedef bool redact_function(const struct store *store, enum record_kind kind, struct slice content,
+                             struct encoder *out);
 
-/* Masks a replay's selectors. One that is still selecting would then go on with other messages, so
- * replay_put() masks it when it is done. */
-static bool redact_replay(const struct store *store, struct slice content, struct encoder *out)
+static void mask(const struct store *store, enum record_kind kind, struct replay *replay)
 {
-    struct replay replay;
-    if (replay_row_decode(0, content, &replay) != 0)
-        return false;
-    replay.request.is_erased = store->level >= FEATURE_LEVEL_ERASED_SELECTORS;
-    if (!replay_is_selecting(&replay))
-        replay_mask(&replay);
-    replay_row_encode(out, &replay);
-    return replay.request.is_erased || !replay_is_selecting(&replay);
+    replay->request.is_erased = store->level >= FEATURE_LEVEL_ERASED_SELECTORS;
+    if (kind != RECORDS_AUDIT_TEXTS && replay->request.key.length > 0)
+        replay->request.key = slice_text(SECRET_MASK);
+    replay_mask(replay);
 }
 
-static struct slice redact_snapshot(const struct store *store, struct slice snapshot,
-                                    struct encoder *memory)
+/* A replay that is still selecting would go on with other messages, if it were masked. */
+static bool redact_replay(const struct store *store, enum record_kind kind, struct slice content,
+                          struct encoder *out)
+{
+    struct replay replay;
+    if (replay_row_decode(0, content, &replay) != 0 ||
+        (kind == RECORDS_REPLAYS && replay_is_selecting(&replay)))
+        return false;
+    if (kind == RECORDS_REPLAYS)
+        mask(store, kind, &replay);
+    else
+        replay.request.is_erased = true; /* For replays_mask_erased(). */
+    replay_row_encode(out, &replay);
+    return true;
+}
+
+static struct slice redact_snapshot(const struct store *store, enum record_kind kind,
+                                    struct slice snapshot, struct encoder *memory)
 {
     struct replay replay;
     if (replay_row_decode(0, snapshot, &replay) != 0)
         return encoder_slice(memory);
-    replay.request.is_erased = store->level >= FEATURE_LEVEL_ERASED_SELECTORS;
-    replay_mask(&replay);
+    mask(store, kind, &replay);
     replay_row_encode(memory, &replay);
     return encoder_slice(memory);
 }
 
-static bool redact_audit(const struct store *store, struct slice content, struct encoder *out)
+static bool redact_audit(const struct store *store, enum record_kind kind, struct slice content,
+                         struct encoder *out)
 {
     struct audit_row row;
     struct encoder before = {0};
     struct encoder after = {0};
     if (audit_row_decode(content, &row) != 0 || audit_kind_of(row.action) != AUDIT_OF_REPLAY)
         return false;
-    row.before = redact_snapshot(store, row.before, &before);
-    row.after = redact_snapshot(store, row.after, &after);
+    row.before = redact_snapshot(store, kind, row.before, &before);
+    row.after = redact_snapshot(store, kind, row.after, &after);
     audit_row_encode(out, &row);
     encoder_close(&before);
     encoder_close(&after);
     return true;
 }
 
-static bool redact_circuit(const struct store *, struct slice content, struct encoder *out)
+static bool redact_circuit(const struct store *, enum record_kind, struct slice content,
+                           struct encoder *out)
 {
     struct history_row row;
     if (history_row_decode(content, &row) != 0)
@@ -153,12 +171,12 @@ static bool redact_circuit(const struct store *, struct slice content, struct en
     return true;
 }
 
-static int redact(struct store *store, enum database database, struct key key,
-                  redact_function *function, struct error *error)
+static int redact(struct store *store, enum record_kind kind, enum database database,
+                  struct key key, redact_function *function, struct error *error)
 {
     struct slice content;
     int rc = record_get(&store->transaction, database, key_slice(&key), &content, error);
-    if (rc == 0 && function(store, content, machine_scratch(store)))
+    if (rc == 0 && function(store, kind, content, machine_scratch(store)))
         return record_put(&store->transaction, database, key_slice(&key),
                           encoder_slice(&store->scratch), error);
     return rc == ERR_NOT_FOUND || record_is_lost(&store->transaction, rc) ? 0 : rc;
@@ -168,16 +186,71 @@ static int rewrite(struct store *store, enum record_kind kind, uint64_t id, stru
 {
     switch (kind) {
     case RECORDS_REPLAYS:
-        return redact(store, DATABASE_REPLAY, key_of_u32((uint32_t)id), redact_replay, error);
+    case RECORDS_REPLAY_TEXTS:
+        return redact(store, kind, DATABASE_REPLAY, key_of_u32((uint32_t)id), redact_replay, error);
     case RECORDS_AUDIT:
-        return redact(store, DATABASE_AUDIT, key_of_u64(id), redact_audit, error);
+    case RECORDS_AUDIT_TEXTS:
+        return redact(store, kind, DATABASE_AUDIT, key_of_u64(id), redact_audit, error);
     case RECORDS_CIRCUITS:
-        return redact(store, DATABASE_HISTORY_CIRCUIT, key_of_u64(id), redact_circuit, error);
+        return redact(store, kind, DATABASE_HISTORY_CIRCUIT, key_of_u64(id), redact_circuit, error);
     case RECORDS_MESSAGES:
     case RECORDS_RUNS:
         break;
     }
     return body_compact(&store->transaction, machine_scratch(store), id, error);
+}
+
+/* ---- Texts and filters that were still needed ---- */
+
+/* Finds out whether a replay selects by this one's text and filter. An earlier one that has waited for
+ * space does, to leave out the messages of a discard (query_replay_feed.c). */
+static int is_needed(struct store *store, const struct replay *job, bool *ret_is_needed,
+                     struct error *error)
+{
+    const struct publisher_state *publisher = machine_publisher(store, job->publisher_id);
+    struct replay earlier = {};
+    int rc = 0;
+    *ret_is_needed = replay_is_selecting(job);
+    if (publisher == NULL || job->request.action != REPLAY_DISCARD)
+        return 0;
+    while (!*ret_is_needed &&
+           (rc = replay_next_running(store, publisher->topic_id, earlier.id, &earlier, error)) == 0)
+        *ret_is_needed = earlier.id < job->id && earlier.publisher_id == job->publisher_id &&
+                         earlier.request.action == REPLAY_SEND && replay_is_selecting(&earlier);
+    return rc == ERR_END ? 0 : rc;
+}
+
+/* Finds the next replay above the id that an erasure has yet to mask. Errors: ERR_END. */
+static int next_unmasked(struct store *store, uint32_t *id, struct error *error)
+{
+    struct cursor cursor = {};
+    struct key from = key_of_u32(*id + 1);
+    struct replay job;
+    int rc =
+        cursor_open_lenient(&store->transaction, DATABASE_REPLAY, key_slice(&from), &cursor, error);
+    while (rc == 0 && (cursor.damaged || key_read_u32(cursor.key, id) != 0 ||
+                       replay_row_decode(*id, cursor.content, &job) != 0 ||
+                       !job.request.is_erased || !replay_has_texts(&job)))
+        rc = cursor_next(&cursor, error);
+    cursor_close(&cursor);
+    return rc;
+}
+
+int replays_mask_erased(struct store *store, struct error *error)
+{
+    int rc = 0;
+    for (uint32_t id = 0; rc == 0 && (rc = next_unmasked(store, &id, error)) == 0;) {
+        struct replay job;
+        bool is_kept = true;
+        rc = replay_load(store, id, &job, error);
+        if (rc == 0)
+            rc = is_needed(store, &job, &is_kept, error);
+        if (rc != 0 || is_kept)
+            continue;
+        replay_mask(&job);
+        rc = replay_put(store, &job, error);
+    }
+    return rc == ERR_END ? 0 : rc;
 }
 
 /* ---- The command ---- */
@@ -196,11 +269,15 @@ int apply_erase(struct store *store, const struct command *command, struct comma
         result->code = ERR_NOT_FOUND;
         return 0;
     }
+    if (records.kind > RECORDS_RUNS && store->level < FEATURE_LEVEL_ERASED_SELECTORS) {
+        result->code = ERR_INVALID;
+        return 0;
+    }
     result->topic_id = records.topic_id;
     result->id = records.audit_id;
     if (records.kind == RECORDS_MESSAGES)
         rc = remove_messages(store, topic, &records, result, error);
     for (uint32_t i = 0; rc == 0 && i < records.count; i++)
         rc = rewrite(store, records.kind, records.ids[i], error);
-    return rc;
+    return rc == 0 && records.kind == RECORDS_REPLAY_TEXTS ? replays_mask_erased(store, error) : rc;
 }

@@ -77,6 +77,15 @@ int stop_undo(struct store *store, struct publisher_state *publisher, struct ope
     return rc;
 }
 
+void stop_leave_ambiguous(struct open_position *open)
+{
+    if (!open->is_counted)
+        return;
+    open->is_counted = false;
+    open->discarded_ms = 0;
+    open->outranks--; /* The discard still stops it if an earlier replay sends it again. */
+}
+
 int stop_carry_out(struct store *store, struct publisher_state *publisher,
                    const struct open_position *open, enum delivery_state state, struct error *error)
 {
@@ -236,6 +245,19 @@ static int load_discards(struct store *store, struct error *error)
     }
     cursor_close(&cursor);
     return rc == ERR_END ? 0 : rc;
+}
+
+int stop_is_discarding(struct store *store, uint32_t publisher_id, bool *ret_is_discarding,
+                       struct error *error)
+{
+    const struct running_discards *list = &store->discards;
+    *ret_is_discarding = false;
+    if (store->level < FEATURE_LEVEL_STOP)
+        return 0;
+    int rc = list->is_loaded ? 0 : load_discards(store, error);
+    for (size_t i = 0; i < list->count; i++)
+        *ret_is_discarding |= list->all[i].publisher_id == publisher_id;
+    return rc;
 }
 
 static int stop_opened_by(struct store *store, struct publisher_state *publisher, uint32_t id,

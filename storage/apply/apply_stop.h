@@ -10,7 +10,8 @@
  * `ambiguous` until it has ended.
  *
  * The later decision wins: a retry, or a later replay of the discarded messages, clears the mark of a
- * discard, and no discard that began before takes the delivery again.
+ * discard, and no discard that began before takes the delivery again. Only one that goes back into the
+ * backlog has no row to remember that in.
  *
  * Below FEATURE_LEVEL_STOP, nothing is marked.
  * Errors: ERR_CORRUPT, ERR_IO. Thread: the store's. */
@@ -38,12 +39,19 @@ int stop_opened(struct store *store, struct publisher_state *publisher, const ui
 int stop_undo(struct store *store, struct publisher_state *publisher, struct open_position *open,
               uint32_t outranks, struct error *error);
 
+/* Call this for an unknown outcome under AT_MOST_ONCE. It clears the mark of a discard of many
+ * messages, because a replay that undoes that discard would otherwise send the message twice. */
+void stop_leave_ambiguous(struct open_position *open);
+
 /* Carries out the stop of a delivery that is no longer open, unless it was delivered. `open` is a
  * copy of its former entry, and `state` is what the delivery has become. */
 int stop_carry_out(struct store *store, struct publisher_state *publisher,
                    const struct open_position *open, enum delivery_state state,
                    struct error *error);
 
+/* Finds out whether a discard of the publisher is still selecting. */
+int stop_is_discarding(struct store *store, uint32_t publisher_id, bool *ret_is_discarding,
+                       struct error *error);
 /* Keeps the store's list of running discards up to date. Call it for each replay that is stored. */
 void stop_note_replay(struct store *store, const struct replay *job);
 

@@ -117,7 +117,10 @@ static bool may_hold(const struct search *search, const struct replay *other, ui
     struct slice key = search->replay->request.key;
     bool has_other_key =
         key.length > 0 && other->request.key.length > 0 && !slice_equal(key, other->request.key);
-    return other->state == REPLAY_RUNNING && !has_other_key &&
+    bool shares_state = false;
+    for (enum delivery_state state = 0; state <= DELIVERY_FILTERED; state++)
+        shares_state |= replay_wants(other, state) && replay_wants(search->replay, state);
+    return other->state == REPLAY_RUNNING && !has_other_key && shares_state &&
            (unexamined <= other->upto ||
             (replay_is_selecting(other) && other->cursor <= search->replay->upto));
 }

@@ -123,6 +123,38 @@ def test_a_discard_is_undone_while_its_requests_hang(node, receiver, gate, undo,
     assert counts(node, 1) == {"delivered": 2}
 
 
+@pytest.mark.parametrize("ordering", ["none", "key", "strict"])
+def test_a_discard_is_undone_before_its_first_step(node, receiver, ordering):
+    node.topic()
+    node.publisher(receiver.url, ordering=ordering, batch="array", chunk_size=100)
+    node.publish_many(range(3000))
+    node.wait_backlog(1)
+    node.post("/api/publishers/1/pause")
+    node.publish_many(range(1000))
+    for _ in range(5):  # These delay its steps.
+        replay(node, 1, q="in no message")
+    job, undo = discard(node, 1), replay(node, 1, state="discarded")
+    assert wait_done(node, job)["matched"] == 1000
+    node.post("/api/publishers/1/resume")
+    assert wait_done(node, undo)["matched"] == 1000
+    node.wait_backlog(1)
+    assert counts(node, 1) == {"delivered": 4000}
+
+
+def test_the_undo_of_a_discard_repeats_nothing_with_at_most_once(node, receiver, gate):
+    node.topic()
+    hold(receiver, gate, 504)
+    node.publisher(receiver.url, guarantee="at_most_once", max_in_flight=2, seconds_timeout=600)
+    node.publish_many(range(5))
+    receiver.wait_requests(2)
+    wait_done(node, discard(node, 1))
+    gate.set()
+    wait_until(lambda: counts(node, 1) == {"ambiguous": 2, "discarded": 3}, "the requests end")
+    wait_done(node, replay(node, 1, state="discarded"))
+    node.wait_backlog(1)
+    assert sorted(receiver.counts().values()) == [1] * 5
+
+
 def test_a_cancel_of_a_replay_counts_its_requests(node, receiver, gate):
     node.topic()
     node.publisher(receiver.url, max_in_flight=2, seconds_timeout=600)
@@ -155,6 +187,17 @@ def test_a_replay_says_what_another_one_holds(node, receiver):
     assert replay(node, 1, 200, dry_run=True)["held"] == held
     warning = command(node, "replay", "start", "1").stderr
     assert "skips 2 messages that replay 1 has queued" in warning
+
+
+def test_a_large_replay_of_other_states_holds_nothing(node, receiver):
+    node.topic()
+    node.publisher(receiver.url, batch="array", chunk_size=1000)
+    for _ in range(12):  # More than one read examines.
+        node.publish_many(range(1000))
+    node.wait_backlog(1)
+    node.post("/api/publishers/1/pause")
+    replay(node, 1, state="delivered")
+    assert replay(node, 1, 200, state="dead", dry_run=True)["held"] is None
 
 
 # ---- Scheduled messages ----
@@ -251,6 +294,17 @@ def test_a_cancel_names_the_due_messages_and_can_discard_them(node, receiver):
     assert (refused.status, list(refused.errors)) == (400, ["discard_due"])
 
 
+def test_a_message_that_the_filter_will_exclude_is_not_undelivered(node, receiver):
+    node.topic(**DELAYING)
+    node.publisher(receiver.url)
+    node.publisher(receiver.url + "/2", active=False, filter={"payload": {"/k": "other"}})
+    delay(node, {"k": "k"})
+    receiver.wait_requests(1)
+    node.wait_backlog(1)
+    for words in ["cancel"], ["erase", "--dry-run"], ["erase"]:
+        assert command(node, "message", *words, "-t", "orders", "--key=k").stderr == ""
+
+
 # ---- Erasures ----
 
 
@@ -281,7 +335,7 @@ def test_an_erasure_leaves_no_selector_that_may_name_the_person(node, new_receiv
     node.wait_state(message, "delivered")
     for selector in {"q": f"to {PERSON}"}, {"terms": f"field./to={PERSON}"}, {"key": "another"}:
         wait_done(node, replay(node, 1, **selector))
-        wait_done(node, discard(node, 1, **selector))
+        wait_done(node, discard(node, 1, **{"key": "a third", **selector}))
     wait_done(node, replay(node, 2, q="of another topic"))
     assert {"replays", "audit"} <= set(places(node))
     if by_key:
@@ -292,6 +346,7 @@ def test_an_erasure_leaves_no_selector_that_may_name_the_person(node, new_receiv
     requests = [each["request"] for each in node.get("/api/replays").json()["data"]]
     assert [each["erased"] for each in requests] == [False] * 3 + [True] * 4
     assert (requests[0]["q"], requests[1]["key"]) == ("of another topic", "another")
+    assert requests[3]["key"] == "a third"
 
 
 def test_a_running_replay_loses_its_selector_when_it_has_selected(node, receiver, gate):

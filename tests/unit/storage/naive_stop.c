@@ -82,6 +82,15 @@ void naive_stop_undo(struct naive *naive, struct naive_cell *cell, uint32_t outr
     cell->outranks = outranks;
 }
 
+void naive_stop_unknown(struct naive *naive, struct naive_cell *cell)
+{
+    if (cell->stopped_by == 0)
+        return;
+    cell->stopped_ms = cell->stopped_by = 0;
+    cell->marked_ms = naive->clock_ms;
+    cell->outranks--;
+}
+
 bool naive_stop_end(struct naive *naive, struct naive_cell *cell)
 {
     bool discards = cell->stopped_ms != 0 && cell->status != NAIVE_DELIVERED;

@@ -3065,7 +3065,7 @@ export interface components {
             due?: number;
             /**
              * Format: int64
-             * @description With `discard_due`: the requests that were in flight for those. They may still succeed, but are not retried.
+             * @description With `discard_due`: the deliveries that were in flight for those. They may still succeed, but are not retried.
              */
             in_flight?: number;
         };
@@ -3077,7 +3077,7 @@ export interface components {
             undelivered?: number;
             /**
              * Format: int64
-             * @description The requests that were in flight for those. They may still succeed.
+             * @description The deliveries that were in flight for those. They may still succeed.
              */
             in_flight?: number;
             /**
@@ -3387,7 +3387,7 @@ export interface components {
             q: string | null;
             /** @description The publisher's filter holds although `state` names filtered. */
             apply_filter?: boolean;
-            /** @description true: an erasure has masked `key` and `q`, and removed `filter`. */
+            /** @description true: an erasure has masked `q`, removed `filter`, and masked a `key` that it has erased. */
             erased?: boolean;
             /** @description The filter that messages must match. */
             filter: components["schemas"]["Filter"] | null;
@@ -3475,7 +3475,7 @@ export interface components {
             scheduled_left?: number;
             /**
              * Format: int64
-             * @description The requests that are still in flight for messages that this discard, or the cancel of this replay, has stopped. They may succeed, but are not retried.
+             * @description The messages that this discard, or the cancel of this replay, has stopped, and that are still in flight. They may succeed, but are not retried.
              */
             in_flight?: number;
             /** @description Only in the response that starts the replay: as in a dry run. */

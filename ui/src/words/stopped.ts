@@ -4,9 +4,9 @@ import { count, counted } from './number.ts'
 import { countedTerm, term } from './portal.ts'
 import { list } from './sentence.ts'
 
-export function inFlight(requests = 0): string {
-    if (requests === 0) return ''
-    return `${counted(requests, 'request is', 'requests are')} in flight. ${requests === 1 ? 'It may still succeed, but is' : 'They may still succeed, but are'} not retried.`
+export function inFlight(sent = 0): string {
+    if (sent === 0) return ''
+    return `${counted(sent, 'delivery is', 'deliveries are')} in flight. ${sent === 1 ? 'It may still succeed, but is' : 'They may still succeed, but are'} not retried.`
 }
 
 export function scheduledLeft(left = 0): string {
@@ -24,11 +24,11 @@ export function heldByOthers(held: Replay['held']): string {
     if (held == null) return ''
     const others = list(held.replays.map((id) => `replay ${id}`), 'or')
     const what = held.messages === 0 ? `the ${term('messages')} that ${others} queues first` : `${held.complete ? '' : 'at least '}${countedTerm(held.messages, 'message')} that ${others} has queued`
-    return `This replay skips ${what}. If you cancel that replay, start this one again.`
+    return `This replay skips ${what}. If that replay is cancelled, start this one again once its requests have ended.`
 }
 
 /** Says what an erasure gives up. */
-export function givenUp({ undelivered = 0, in_flight: requests = 0 }: Pick<MessageCount, 'undelivered' | 'in_flight'>): string {
+export function givenUp({ undelivered = 0, in_flight: sent = 0 }: Pick<MessageCount, 'undelivered' | 'in_flight'>): string {
     const lost = undelivered === 0 ? '' : `Erasing discards ${counted(undelivered, 'undelivered message')}, even a deletion that a target still needs.`
-    return `${lost} ${inFlight(requests)}`.trim()
+    return `${lost} ${inFlight(sent)}`.trim()
 }

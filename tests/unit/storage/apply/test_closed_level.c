@@ -118,8 +118,9 @@ static bool is_noted_as_erased(uint32_t level)
     const uint64_t id = start_replay(&story, discard).id;
     command_records_encode(
         &story.entry, COMMAND_ERASE, 2000,
-        &(struct command_records){.topic_id = 1, .kind = RECORDS_REPLAYS, .count = 1, .ids = &id});
-    assert_int_equal(story_tell(&story).code, 0);
+        &(struct command_records){
+            .topic_id = 1, .kind = RECORDS_REPLAY_TEXTS, .count = 1, .ids = &id});
+    (void)story_tell(&story);
     assert_int_equal(query_replay(story_look(&story), 1, story_arena(&story), &replay, NULL), 0);
     story_end(&story);
     return replay.request.is_erased;

@@ -213,11 +213,11 @@ static void test_an_erasure_masks_a_replays_text_once_that_is_not_needed(void **
     start(&story, (struct replay_request){.action = REPLAY_DISCARD, .text = slice_text("Bob")});
     step(&story, 1);
     assert_int_equal(query_traces(story_look(&story), &traces, NULL), 0);
-    assert_int_equal(traces.count, 2);
+    assert_true(traces.count == 2 && traces.are_texts);
     command_records_encode(
         &story.entry, COMMAND_ERASE, 3000,
         &(struct command_records){
-            .topic_id = 1, .kind = RECORDS_REPLAYS, .count = traces.count, .ids = traces.ids});
+            .topic_id = 1, .kind = RECORDS_REPLAY_TEXTS, .count = traces.count, .ids = traces.ids});
     assert_int_equal(story_tell(&story).code, 0);
     assert_true(slice_is(replay_of(&story, 1).request.text, SECRET_MASK));
     assert_true(slice_is(replay_of(&story, 2).request.text, "Bob"));
