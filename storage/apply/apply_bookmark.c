@@ -82,6 +82,10 @@ int bookmark_set(struct store *store, const struct publisher_state *publisher, u
     if (bookmark->position == 0)
         *bookmark = (struct bookmark){.position = position, .time_ms = time_ms};
     bookmark->position = MIN(bookmark->position, position);
+    struct bookmark *slip = &topic->row.slips[time_ms / SLIP_MS % SLIPS];
+    if (slip->position != 0 && slip->time_ms / SLIP_MS == time_ms / SLIP_MS)
+        position = MIN(slip->position, position);
+    *slip = (struct bookmark){.position = position, .time_ms = time_ms};
     machine_touch_topic(store, topic);
     return 0;
 }

@@ -77,9 +77,12 @@ static int delete_unasked(const struct invocation *invocation, struct client *cl
     struct answer answer =
         client_call(client, &(struct client_request){.method = "GET", .path = encoder_text(path)});
     bool loses = plan_count_losses(json_object_get(answer.json, "data"), &counts) != 0;
+    bool had_backlog = json_count_of(json_object_get(answer.json, "data"), "backlog") > 0;
     int status = client_ask(invocation, "DELETE", path, NULL, show_deleted);
     if (loses && status == STATUS_DONE)
         fprintf(stderr, "lost with it: %s\n", encoder_text(&counts));
+    if (had_backlog && status == STATUS_DONE)
+        outcome_hint("The topic keeps that backlog for another retention, unless space is short.");
     encoder_close(&counts);
     return status;
 }

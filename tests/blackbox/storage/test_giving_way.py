@@ -53,7 +53,8 @@ def test_a_backlog_is_refused_at_every_entrance_and_the_others_go_on(new_node, r
     assert (post(node, "large").status, post(node, "small").status) == (507, 200)
     assert node.post("/api/bulk_messages", {"topic": "large", "payload": [1]}).status == 507
     key = {"idempotency-key": "k"}
-    assert batch(node, "small", "large").status == batch(node, "large", **key).status == 507
+    assert batch(node, "small", "large").status == 507
+    assert json.loads(batch(node, "large", **key).body)["error"]["status"] == 507
     lines = map(json.loads, batch(node, "small", "large", **key).body.splitlines())
     assert [each.get("error", {}).get("status") for each in lines] == [None, 507]
     site.topic()
@@ -79,6 +80,24 @@ def test_a_backlog_is_refused_at_every_entrance_and_the_others_go_on(new_node, r
     wait_until(lambda: not app.kept, "the origin's message is published")
     site.wait_backlog(1)
     app.down()
+
+
+def test_a_topic_above_its_share_costs_nobody_a_discarded_message(new_node):
+    node = new_node(ROOMY, SMALL)
+    wait_level(node)
+    make_topics(node)
+    node.publisher(NOWHERE + "paused", "small", active=False)
+    fill(node, "large")
+    assert node.stop() == 0
+    node.start()
+    wait_until(lambda: trouble(node, "topic_full"), "the topic is above its share")
+    assert metric(node, "largest_topic_refused") == 0  # Nothing was refused since the start.
+    message = node.publish(1, "small")["id"]
+    good(run_at(node, "publisher", "discard", "3"))
+    assert send(node, "large").status == 507
+    assert node.post("/api/messages/1/discard").status == 200
+    wait_until(lambda: node.get("/api/messages/1").status == 404, "its own discard is freed")
+    assert node.message(message)
 
 
 def test_a_topic_without_neighbours_keeps_all_the_space(new_node):

@@ -36,9 +36,8 @@ def test_a_rolling_upgrade_removes_history_only_once_the_level_rises(new_cluster
         node.start()
         cluster.make_leader(node)
         if number == 0:  # The others still run the release.
-            assert fill(node, "busy").json()["topic"] == "busy"
             node.request("PATCH", "/api/publishers/3", {"filter": NOTHING})
-        assert send(node, "small").status == 201
+            assert "topic" not in fill(node, "busy").json()  # No topic has a share yet.
         cluster.wait_agreement()
     assert level(node) == old_level and node.message(first)
     good(run_at(node, "cluster", "release-level"))

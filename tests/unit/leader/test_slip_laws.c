@@ -320,7 +320,6 @@ static void test_early_retention_waits_for_an_hour_however_many_changes_follow(v
         struct early_retention early = {
             .store = world.fixture.store, .min_seconds = 1, .is_default = seed > 1};
         make_history(WEEK_SECONDS, false, 24 * HOUR_MS, DELIVERY_PENDING);
-        world.retention.space_is_low = true;
         retention_set_short(&world.retention, true);
         change_filter(STUCK);
         uint64_t end_ms = world.now_ms + HOUR_MS;
@@ -338,19 +337,34 @@ static void test_early_retention_waits_for_an_hour_however_many_changes_follow(v
     }
 }
 
-/* Otherwise the next slip would find its hour used up. */
-static void test_a_bookmark_ends_after_an_hour_when_space_is_low(void **)
+static void test_each_slip_and_discard_has_a_whole_hour_before_early_retention(void **)
 {
-    begin(1, NONE);
-    make_history(WEEK_SECONDS, false, HOUR_MS, DELIVERY_PENDING);
-    delete_publisher(STUCK);
-    world.now_ms += 2 * HOUR_MS;
-    for (int is_low = 0; is_low <= 1; is_low++, world.now_ms += SWEEP_MS) {
-        world.retention.space_is_low = is_low;
+    for (uint64_t seed = 1; seed <= SEEDS / 2; seed++) {
+        begin(seed, NONE);
+        struct early_retention early = {
+            .store = world.fixture.store, .min_seconds = 1, .is_default = true};
+        make_history(WEEK_SECONDS, false, 24 * HOUR_MS, DELIVERY_PENDING);
+        retention_set_short(&world.retention, true);
+        world.now_ms += HOUR_MS;
+        change_filter(RESTLESS);
+        world.now_ms += draw(HOUR_MS);
+        if (seed % 2 == 0)
+            change_filter(STUCK);
+        for (uint64_t id = world.backlog_from; seed % 2 != 0 && id <= MESSAGES; id++)
+            command_decision_encode(
+                &world.entry, COMMAND_DISCARD, world.now_ms,
+                &(struct command_decision){.message_id = id, .publisher_id = STUCK});
+        if (seed % 2 != 0)
+            apply();
+        world.now_ms += HOUR_MS - 1;
         run(retention_find, NULL);
-        assert_int_equal(has_bookmark(), !is_low);
+        run(early_retention_find, &early);
+        assert_true(has_backlog());
+        world.now_ms++;
+        run(early_retention_find, &early);
+        assert_int_equal(stored(), 0);
+        end();
     }
-    end();
 }
 
 /* ---- The laws of time ---- */
@@ -436,6 +450,12 @@ static void test_the_formats_are_frozen(void **)
     assert_ends_with(&out, "\5\0\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0", 17);
     topic_row_encode(&out, &(struct topic_row){.publishers = 1, .bookmark = {2, 3}});
     assert_ends_with(&out, "\1\0\0\10\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0", 20);
+    topic_row_encode(&out, &(struct topic_row){.publishers = 1, .slips[1] = {2, 3}});
+    assert_ends_with(&out,
+                     "\1\0\0\4"
+                     "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+                     "\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0",
+                     36);
     doubt_row_encode(&out, &(struct doubt_row){.next_publisher_id = 1, .backup_ms = 2});
     assert_ends_with(&out, "\1\0\0\0\2\0\0\0\0\0\0\0", 12);
     encoder_close(&out);
@@ -448,7 +468,7 @@ int main(void)
         cmocka_unit_test(test_each_mutant_breaks_a_law),
         cmocka_unit_test(test_a_dead_letter_prolongs_no_retention),
         cmocka_unit_test(test_early_retention_waits_for_an_hour_however_many_changes_follow),
-        cmocka_unit_test(test_a_bookmark_ends_after_an_hour_when_space_is_low),
+        cmocka_unit_test(test_each_slip_and_discard_has_a_whole_hour_before_early_retention),
         cmocka_unit_test(test_messages_do_not_age_between_a_backup_and_its_restore),
         cmocka_unit_test(test_a_stop_counts_only_after_an_hour_or_when_space_is_short),
         cmocka_unit_test(test_the_formats_are_frozen),

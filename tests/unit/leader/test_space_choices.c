@@ -28,6 +28,7 @@ enum mutant {
     SMALLEST_DISK,
     FILE_IGNORED,   /* The capacity follows the free space down. */
     GROWTH_IGNORED, /* Removal begins although nothing was published. */
+    START_IS_GROWTH,
     MUTANTS
 };
 
@@ -174,7 +175,7 @@ static void watch(uint64_t *calm_bytes)
     struct writer_statistics now = statistics(world.leader);
     if (world.mutant == GROWTH_IGNORED)
         *calm_bytes = 0;
-    if (early_default_is_due(calm_bytes, &now, default_capacity()))
+    if (early_default_is_due(calm_bytes, &now, &world.limits, default_capacity()))
         world.used = MIN(world.used, default_capacity() / 100 * EARLY_END_PERCENT);
 }
 
@@ -200,6 +201,8 @@ static const char *try_history(void)
             world.disks[member] -= taken;
         if (!is_full() && publishes)
             grow(step / 20);
+        if (!publishes && draw(100) == 0) /* The leader is restarted. */
+            calm_bytes = world.mutant == START_IS_GROWTH ? 0 : UINT64_MAX;
         watch(&calm_bytes);
         least = MIN(least, world.used);
     }
