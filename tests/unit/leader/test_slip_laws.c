@@ -322,6 +322,9 @@ static void test_early_retention_waits_for_an_hour_however_many_changes_follow(v
         make_history(WEEK_SECONDS, false, 24 * HOUR_MS, DELIVERY_PENDING);
         retention_set_short(&world.retention, true);
         change_filter(STUCK);
+        /* Each change of a publisher with a backlog would have its own hour. */
+        encode_grant(&world.entry, world.now_ms, RESTLESS, 1, MESSAGES, MESSAGES, NULL, 0);
+        apply();
         uint64_t end_ms = world.now_ms + HOUR_MS;
         while (world.now_ms < end_ms) {
             run(early_retention_find, &early);
