@@ -15,6 +15,7 @@ struct stop {
     uint32_t discarded_after; /* The newest replay at that time. */
     uint64_t discards;        /* The set of the discards of many messages that have stopped it. */
     uint32_t retried_after;   /* The newest replay when it was last retried. */
+    bool is_left_ambiguous;   /* Its stopped request had an unknown outcome under AT_MOST_ONCE. */
 };
 
 /* A discard of many messages. */
@@ -157,7 +158,7 @@ static void undo_by_replay(const struct change *change, uint32_t id)
     stop->cancelled_index = 0;
     if (stop->shown.state != change->now.state)
         select_again(change, id);
-    if ((replay->wanted >> MODEL_DISCARDED & 1u) == 0)
+    if ((replay->wanted >> MODEL_DISCARDED & 1u) == 0 && !stop->is_left_ambiguous)
         return;
     stop->discards &= UINT64_MAX << id;
     if (id > stop->discarded_after)
@@ -225,6 +226,8 @@ static void record(const struct change *change)
 static void end_stops(const struct change *change)
 {
     struct stop *stop = change->stop;
+    stop->is_left_ambiguous = change->now.state == DELIVERY_AMBIGUOUS &&
+                              (stop->shown.is_open || stop->is_left_ambiguous);
     if (stop->cancelled_index != 0 && !change->now.is_open && !is_waiting(change->now.state)) {
         stop->cancelled_index = 0;
         select_again(change, 0);

@@ -279,14 +279,12 @@ static uint64_t counted_as_failed(enum guarantee guarantee, bool is_discarded)
 
 static void test_a_stopped_request_that_fails_is_no_dead_letter_in_the_metrics(void **)
 {
-    static const enum guarantee guarantees[] = {AT_LEAST_ONCE, AT_MOST_ONCE};
-    for (size_t i = 0; i < 2; i++) {
-        mutant = ALL_RULES;
-        assert_int_equal(counted_as_failed(guarantees[i], false), 1);
-        assert_int_equal(counted_as_failed(guarantees[i], true), 0);
-        mutant = COUNTS_AS_DEAD;
-        assert_int_equal(counted_as_failed(guarantees[i], true), 1);
-    }
+    mutant = ALL_RULES;
+    assert_int_equal(counted_as_failed(AT_LEAST_ONCE, false), 1);
+    assert_int_equal(counted_as_failed(AT_LEAST_ONCE, true), 0);
+    assert_int_equal(counted_as_failed(AT_MOST_ONCE, true), 1); /* Its outcome is still unknown. */
+    mutant = COUNTS_AS_DEAD;
+    assert_int_equal(counted_as_failed(AT_LEAST_ONCE, true), 1);
 }
 
 int main(void)
