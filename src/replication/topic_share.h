@@ -20,6 +20,8 @@ struct topic_share {
     bool is_contested;   /* The result of topic_share_is_contested(). */
     uint64_t room_bytes; /* These two are as in struct disk_choice. */
     bool can_hand_over;
+    /* The share for which a polled message was refused since that check; 0: none was. */
+    uint64_t refused_bytes;
 };
 
 /* The reason that is given for a refusal. */

@@ -36,7 +36,7 @@ int stop_by_request(struct store *store, struct publisher_state *publisher,
                     struct open_position *open, uint32_t outranks, struct error *error)
 {
     int rc = 0;
-    if (outranks > open->outranks) {
+    if (outranks >= open->outranks) {
         rc = count_end(store, open, false, error);
         open->is_counted = false;
         open->outranks = outranks;

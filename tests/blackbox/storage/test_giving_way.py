@@ -10,6 +10,7 @@ from node import wait_until
 from origin_host import OriginHost
 from puller import metric
 from steps.cli import good, run_at
+from steps.delivery import used_bytes
 from steps.inbox import inbox, post
 from steps.monitoring import ROOMY, counts, listed, subscribe, wait_notice
 from steps.space import NOTHING, NOWHERE, SMALL, fill, publish_settled, send
@@ -98,6 +99,29 @@ def test_a_topic_above_its_share_costs_nobody_a_discarded_message(new_node):
     assert node.post("/api/messages/1/discard").status == 200
     wait_until(lambda: node.get("/api/messages/1").status == 404, "its own discard is freed")
     assert node.message(message)
+
+
+@pytest.mark.parametrize("flags", [[], ["--retention=7d"]], ids=["default", "retention"])
+def test_a_large_discard_gives_way_before_the_history_of_others(new_node, flags):
+    node = new_node(ROOMY, SMALL, *flags)
+    wait_level(node)
+    for name in "busy", "runaway":
+        node.topic(name)
+    node.publisher(NOWHERE, "busy", filter=NOTHING)
+    node.publisher(NOWHERE, "runaway", active=False)
+    while used_bytes(node) < 0.8 * 0.9 * 16 * MIB:
+        discarded = node.message(send(node, "runaway", 100_000).json()["id"])["id"]
+    good(run_at(node, "publisher", "discard", "2"))
+    history = []
+
+    def is_freed():
+        if (answer := send(node, "busy", 100_000)).status == 201:
+            history.append(answer.json()["id"])
+        return node.get("/api/messages/1").status == 404
+
+    wait_until(is_freed, "a refusal has freed the discarded messages")
+    wait_until(lambda: send(node, "busy").status == 201, "publishing resumes")
+    assert history[0] == discarded + 1 and node.message(history[0])
 
 
 def test_a_topic_without_neighbours_keeps_all_the_space(new_node):

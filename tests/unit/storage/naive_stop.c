@@ -67,8 +67,7 @@ static void count_end(struct naive *naive, struct naive_cell *cell)
 
 void naive_stop_one(struct naive *naive, struct naive_cell *cell)
 {
-    if (cell->outranks < naive->replay_count)
-        count_end(naive, cell);
+    count_end(naive, cell);
     cell->outranks = naive->replay_count;
     if (cell->stopped_ms == 0)
         cell->stopped_ms = cell->marked_ms = naive->clock_ms;
