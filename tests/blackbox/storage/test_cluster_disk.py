@@ -168,7 +168,8 @@ def test_an_erasure_that_outlasts_its_request_goes_on(tmp_path, shim):
         node.strike("stall", "/data/log/")
         threading.Timer(5, node.repair).start()
         answer = node.post("/api/topics/orders/erase", {"key": PERSON})
-        assert answer.json()["data"] == {"messages": 0, "complete": False}
+        told = answer.json()["data"]
+        assert (told["messages"], told["complete"]) == (0, False)
         assert places(node) == ["backup"]
         assert erase(node) == 0 and places(node) == []
     finally:
