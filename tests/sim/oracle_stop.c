@@ -226,8 +226,8 @@ static void record(const struct change *change)
 static void end_stops(const struct change *change)
 {
     struct stop *stop = change->stop;
-    stop->is_left_ambiguous = change->now.state == DELIVERY_AMBIGUOUS &&
-                              (stop->shown.is_open || stop->is_left_ambiguous);
+    stop->is_left_ambiguous =
+        change->now.state == DELIVERY_AMBIGUOUS && (stop->shown.is_open || stop->is_left_ambiguous);
     if (stop->cancelled_index != 0 && !change->now.is_open && !is_waiting(change->now.state)) {
         stop->cancelled_index = 0;
         select_again(change, 0);

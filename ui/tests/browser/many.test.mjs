@@ -64,7 +64,7 @@ test('a replay of discarded messages behind a pending one says that it cannot be
     await press(page, 'Send again…')
     await says(page.getByRole('dialog'), /may not stop the discarded messages/)
     await press(page, 'Send 3 again')
-    await says(page.getByRole('dialog'), /3 put back into the backlog.*pause the/s)
+    await says(page.getByRole('dialog'), /3 put back into the backlog.*discard them again/s)
 })
 
 test('dead letters of one cause are sent again', async (t) => {
