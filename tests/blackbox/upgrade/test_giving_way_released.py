@@ -37,8 +37,9 @@ def test_a_rolling_upgrade_removes_history_only_once_the_level_rises(new_cluster
         cluster.make_leader(node)
         if number == 0:  # The others still run the release.
             node.request("PATCH", "/api/publishers/3", {"filter": NOTHING})
-            assert "topic" not in fill(node, "busy").json()  # No topic has a share yet.
+        assert send(node, "small").status == 201
         cluster.wait_agreement()
+    assert "topic" not in fill(node, "busy").json()  # No topic has a share yet.
     assert level(node) == old_level and node.message(first)
     good(run_at(node, "cluster", "release-level"))
     wait_until(lambda: send(node, "busy").status == 201, "history has given way")
