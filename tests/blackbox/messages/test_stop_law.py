@@ -156,7 +156,8 @@ class Scene:
             assert not [each for each in self.accepted if states.get(each) == "discarded"], self
         if self.job is not None:
             job = wait_done(node, self.job)
-            assert job["done"] == job["discarded"] + job["delivered"], self
+            unknown = len(given_up & self.selected)
+            assert job["done"] == job["discarded"] + job["delivered"] + unknown, self
 
 
 def numbers_in(body):
