@@ -25,9 +25,13 @@ class Printer:
         self.heads = []
         self.finished = []  # The numbers of the jobs whose clients have stayed to the end.
 
-        def serve(connection, number):
+        def serve(connection, _number):
             with connection.makefile("rb") as stream:
-                self.heads.append((read_request(stream) or [""])[0])
+                request = read_request(stream)
+            if request is None:  # On a slow machine, an attempt can time out before it is sent.
+                return
+            self.heads.append(request[0])
+            number = len(self.heads)
             connection.sendall(
                 b"HTTP/1.1 %d X\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n" % status
             )

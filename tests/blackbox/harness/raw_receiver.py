@@ -31,9 +31,8 @@ class RawReceiver:
         self._serve = serve
         self._tls = tls
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
-        # The kernel may choose a port that another test has on 127.0.0.1, and calls localhost.
-        if family == socket.AF_INET6 and port == 0:
-            port = free_port()
+        # The kernel may choose a port that another test's node still calls, which would count.
+        port = port or free_port()
         self._listener = socket.create_server((host, port), family=family, backlog=256)
         self.port = self._listener.getsockname()[1]
         scheme = "http" if tls is None else "https"
