@@ -25,5 +25,5 @@ uint64_t topic_share_bytes(const struct topic_share *share, const struct writer_
     room -= MIN(room / 2, now->unmeasured_bytes);
     /* A topic counts its bytes before compression. */
     uint64_t percent = 100 + now->packing.saved_bytes / (watermarks_used(now) / 100 + 1);
-    return room * TOPIC_SHARE_TIMES * percent / 100;
+    return (room * percent / 100 + share->spared_bytes) * TOPIC_SHARE_TIMES;
 }

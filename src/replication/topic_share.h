@@ -5,6 +5,8 @@
  * the store is full. Nothing is removed, and apply knows nothing of this rule.
  *
  * The space that is left is that of a majority, because a minority may fill up (src/leader/disk_choice.h).
+ * What a full disk would free counts as space too (src/leader/retention.h), because a share would
+ * otherwise keep the disk from ever filling up and freeing it.
  * No space is kept while only one topic has messages or publishers.
  * Thread: the loop; no I/O. */
 #ifndef POSTOFFICE_REPLICATION_TOPIC_SHARE_H
@@ -20,6 +22,7 @@ struct topic_share {
     bool is_contested;   /* The result of topic_share_is_contested(). */
     uint64_t room_bytes; /* These two are as in struct disk_choice. */
     bool can_hand_over;
+    uint64_t spared_bytes; /* As in struct retention. */
     /* The share for which a polled message was refused since that check; 0: none was. */
     uint64_t refused_bytes;
 };

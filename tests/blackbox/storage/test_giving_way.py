@@ -14,7 +14,7 @@ from steps.delivery import used_bytes
 from steps.inbox import inbox, post
 from steps.monitoring import ROOMY, counts, listed, subscribe, wait_notice
 from steps.space import NOTHING, NOWHERE, SMALL, fill, publish_settled, send
-from steps.storage import on_small_disks, shown
+from steps.storage import backup, on_small_disks, restore, shown
 from steps.upgrade import wait_level
 from terminal import run_on_terminal
 from test_disk import leave_free
@@ -40,6 +40,18 @@ def make_topics(node):
     inbox(node, "small")
     node.publisher(NOWHERE, "large", active=False)
     node.publisher(NOWHERE, "small", filter=NOTHING)
+
+
+def publish_until_freed(node, topic, message):
+    """Returns how many messages of 100 kB were accepted while that message was still stored."""
+    accepted = []
+
+    def is_freed():
+        accepted.append(send(node, topic, 100_000).status == 201)
+        return node.get(f"/api/messages/{message}").status == 404
+
+    wait_until(is_freed, "the full store has freed the message")
+    return sum(accepted[:-1])
 
 
 @pytest.mark.sanitize
@@ -83,22 +95,52 @@ def test_a_backlog_is_refused_at_every_entrance_and_the_others_go_on(new_node, r
     app.down()
 
 
-def test_a_topic_above_its_share_costs_nobody_a_discarded_message(new_node):
+def test_a_refused_topic_costs_no_other_topic_a_discarded_message(new_node):
     node = new_node(ROOMY, SMALL)
     wait_level(node)
     make_topics(node)
     node.publisher(NOWHERE + "paused", "small", active=False)
+    backlog = [send(node, "small", 100_000).json()["id"] for _ in range(18)]
     fill(node, "large")
     assert node.stop() == 0
     node.start()
     wait_until(lambda: trouble(node, "topic_full"), "the topic is above its share")
     assert metric(node, "largest_topic_refused") == 0  # Nothing was refused since the start.
-    message = node.publish(1, "small")["id"]
+    assert send(node, "large", 100_000).status == 507
+    own = f"/api/messages/{backlog[-1] + 1}"
+    assert node.post(f"{own}/discard").status == 200
+    wait_until(lambda: node.get(own).status == 404, "its own discard is freed")
+
+    assert fill(node, "large").json()["topic"] == "large"
     good(run_at(node, "publisher", "discard", "3"))
-    assert send(node, "large").status == 507
-    assert node.post("/api/messages/1/discard").status == 200
-    wait_until(lambda: node.get("/api/messages/1").status == 404, "its own discard is freed")
-    assert node.message(message)
+    wait_until(lambda: send(node, "large").status == 201, "the discard counts as space")
+    assert all(map(node.message, backlog))
+    assert publish_until_freed(node, "large", backlog[-1]) >= 4
+
+
+def test_a_restores_hold_lasts_until_the_store_is_full(new_node, tmp_path):
+    node = new_node(ROOMY, SMALL, "--retention=7d")
+    wait_level(node)
+    for name in "held", "small":
+        node.topic(name)
+        node.publisher(NOWHERE, name, filter=NOTHING)
+    fill(node, "held")
+    backup(node, tmp_path / "backup")
+    copy = new_node(ROOMY, SMALL, "--retention=1s", start=False)
+    restore(tmp_path / "backup", copy)
+    assert publish_until_freed(copy.start(), "held", 1) >= 4  # The share has kept 850 kB.
+
+
+def test_one_discarded_message_keeps_no_history_from_giving_way(new_node):
+    node = new_node(ROOMY, SMALL)
+    wait_level(node)
+    node.topic("busy")
+    node.publisher(NOWHERE, "busy", filter={"payload": {"/kind": "wrong"}}, active=False)
+    wrong = node.publish({"kind": "wrong"}, "busy")["id"]
+    good(run_at(node, "publisher", "discard", "1"))
+    node.request("PATCH", "/api/publishers/1", {"active": True})
+    publish_settled(node, 170, 100_000, 0.88 * 0.9 * 16 * MIB)
+    assert node.message(wrong)
 
 
 @pytest.mark.parametrize("flags", [[], ["--retention=7d"]], ids=["default", "retention"])

@@ -249,7 +249,7 @@ static const char *follow_slip(uint64_t grace_ms, bool runs_short)
         if (world.now_ms >= slip_ms + grace_ms && has_older_than(longest_ms))
             return "changes have prolonged the retention further";
         if (runs_short && steps == 1) {
-            retention_set_short(&world.retention, world.mutant != SHORT_IGNORED);
+            retention_set_space(&world.retention, world.mutant != SHORT_IGNORED, false);
             run(retention_find, NULL);
             return has_older_than(world.kept_ms) ? "old messages stay while space is short" : NULL;
         }
@@ -320,7 +320,7 @@ static void test_early_retention_waits_for_an_hour_however_many_changes_follow(v
         struct early_retention early = {
             .store = world.fixture.store, .min_seconds = 1, .is_default = seed > 1};
         make_history(WEEK_SECONDS, false, 24 * HOUR_MS, DELIVERY_PENDING);
-        retention_set_short(&world.retention, true);
+        retention_set_space(&world.retention, true, false);
         change_filter(STUCK);
         /* Each change of a publisher with a backlog would have its own hour. */
         encode_grant(&world.entry, world.now_ms, RESTLESS, 1, MESSAGES, MESSAGES, NULL, 0);
@@ -347,7 +347,7 @@ static void test_each_slip_and_discard_has_a_whole_hour_before_early_retention(v
         struct early_retention early = {
             .store = world.fixture.store, .min_seconds = 1, .is_default = true};
         make_history(WEEK_SECONDS, false, 24 * HOUR_MS, DELIVERY_PENDING);
-        retention_set_short(&world.retention, true);
+        retention_set_space(&world.retention, true, false);
         world.now_ms += HOUR_MS;
         change_filter(RESTLESS);
         world.now_ms += draw(HOUR_MS);
@@ -429,7 +429,7 @@ static void test_a_stop_counts_only_after_an_hour_or_when_space_is_short(void **
         if (draw(2) == 0)
             world.now_ms += SWEEP_MS;
         else
-            retention_set_short(&world.retention, true);
+            retention_set_space(&world.retention, true, false);
         assert_true(has_aged_without(0));
         end();
     }
