@@ -9,8 +9,10 @@
 
 /* ---- Publishing ---- */
 
-static void mark_replayed(struct request *request, const struct backend_result *result)
+static void note_accepted(struct request *request, const struct backend_result *result,
+                          uint32_t count)
 {
+    request->accepted = count;
     if (result->published.replayed)
         request_header(request, "idempotent-replayed", slice_text("true"));
 }
@@ -26,7 +28,7 @@ void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spac
 
 static void on_published(struct request *request, const struct backend_result *result)
 {
-    mark_replayed(request, result);
+    note_accepted(request, result, 1);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     publish_write_ids(&json, result->id_spaces,
@@ -37,7 +39,7 @@ static void on_published(struct request *request, const struct backend_result *r
 
 static void on_published_bulk(struct request *request, const struct backend_result *result)
 {
-    mark_replayed(request, result);
+    note_accepted(request, result, result->published.count);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     json_write_name(&json, "result");
@@ -51,7 +53,7 @@ static void on_published_bulk(struct request *request, const struct backend_resu
 /* The original's answer has nothing but the id. */
 static void on_scheduled(struct request *request, const struct backend_result *result)
 {
-    mark_replayed(request, result);
+    note_accepted(request, result, 1);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     json_member_u64(&json, "id", result->published.id);

@@ -10,9 +10,9 @@
 #include "base/logger.h"
 #include "http/server/request.h"
 
-/* Logs how a request has ended. `is_gone` says that the client has left, and does not get the
- * status. */
-void access_log_answer(struct request *request, int status, bool is_gone);
+/* Logs how a request has ended. `who` names its token, even if that no longer works. `is_gone` says
+ * that the client has left, and does not get the status. */
+void access_log_answer(struct request *request, struct slice who, int status, bool is_gone);
 void access_log_sign_in(const struct request *request, struct slice who);
 void access_log_backup(const struct request *request);
 /* Logs that the request changes the log level, whatever the old and the new level are. */

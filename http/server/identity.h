@@ -62,6 +62,10 @@ void identity_check_topic(const struct request *request, struct slice topic,
 void identity_check_delivery(const struct request *request, uint32_t publisher_id,
                              struct problem *problem);
 
+/* Returns the name under which a refused request to publish counts (producers.h), or an empty slice
+ * for a stranger or a customer. It is borrowed until the next turn of the loop. */
+struct slice identity_of_producer(struct request *request);
+
 /* Returns the scope of the caller's idempotency keys, which is 0 without a token. */
 uint32_t identity_scope(const struct request *request);
 

@@ -17,6 +17,7 @@
 #include "http/server/events.h"
 #include "http/server/inbox_door.h"
 #include "http/server/park.h"
+#include "http/server/producers.h"
 #include "http/server/request.h"
 #include "http/server/ticket.h"
 #include "http/server/traffic.h"
@@ -64,6 +65,7 @@ struct http_server {
     struct inbox_door door;
     struct events events;
     struct traffic traffic;
+    struct producers producers;
     struct encoder scratch;
     struct gzip *gzip;        /* The compressor for small answers; NULL until the first one. */
     size_t compressing_bytes; /* The bytes of the large answers that are being compressed. */

@@ -38,6 +38,11 @@ int token_text_make(char text[TOKEN_TEXT_SIZE], struct error *error)
     return 0;
 }
 
+bool token_text_has_form(struct slice text)
+{
+    return text.length == TOKEN_TEXT_LENGTH && memcmp(text.data, "po_", PREFIX_LENGTH) == 0;
+}
+
 int token_text_check_library(struct error *error)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];

@@ -15,6 +15,9 @@ enum { TOKEN_TEXT_LENGTH = 46, TOKEN_TEXT_SIZE = TOKEN_TEXT_LENGTH + 1 };
 /* A new token, with a terminating NUL. ERR_IO: the system gives no randomness. */
 int token_text_make(char text[TOKEN_TEXT_SIZE], struct error *error);
 
+/* Returns whether the text has the prefix and the length of a token. */
+bool token_text_has_form(struct slice text);
+
 /* Writes bytes in base64url without padding, with a terminating NUL. */
 void token_text_encode(const uint8_t *bytes, size_t count, char *text);
 

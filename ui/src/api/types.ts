@@ -59,7 +59,7 @@ export interface paths {
         put?: never;
         /**
          * Publish a batch
-         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead, but not with `group`. If a nearly full store refuses the topic of a line, the whole batch gets 507, unless it has idempotency keys and lines for other topics.
+         * @description The body has up to 10,000 lines. Each is a message as for `POST /api/messages`, to any topic, and succeeds or fails by itself. With `Idempotency-Key: K` the n-th message has the idempotency key `K:n`. A line may have its own `idempotency_key` instead, but not with `group`. If a nearly full store refuses the topic of a line, the whole batch gets 507, unless it has idempotency keys and lines for other topics. A batch without idempotency keys also gets 507 if quotas refuse all its valid lines.
          */
         post: operations["publishBatch"];
         delete?: never;
@@ -2677,7 +2677,7 @@ export interface components {
          * @description The kind of problem.
          * @enum {string}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "token_expired" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "token_expiring" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "token_expired" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "lines_refused" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "token_expiring" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {string}
