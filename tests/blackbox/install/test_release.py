@@ -61,6 +61,12 @@ def test_the_archive_names_its_libraries_and_their_licences():
         assert_notices(archive, f"{file.name.removesuffix('.tar.gz')}/share/doc/postoffice")
 
 
+def test_the_archive_has_the_alert_rules_and_the_dashboard():
+    with tarfile.open(made("*-linux-*.tar.gz")) as archive:
+        names = {name.partition("/share/postoffice/")[2] for name in archive.getnames()}
+    assert {"alerts.yml", "postoffice.json"} <= names
+
+
 def image_files():
     with tarfile.open(made("*-image-*.tar.gz")) as image:
         (manifest,) = json.load(image.extractfile("manifest.json"))

@@ -19,6 +19,8 @@ from steps.storage import LIMIT, backup, fill, restore, send
 from steps.upgrade import wait_level
 
 RULES = ROOT / "deploy" / "prometheus" / "alerts.yml"
+# test_alert_law.py evaluates the rules on a real node's series of these.
+OF_THE_LAW = re.compile("ALERTS|_producer_|_diagnosis|_attempts_")
 NOWHERE = "http://127.0.0.1:1/"
 
 
@@ -27,7 +29,7 @@ def selected():
     found = set()
     for metric, matchers in re.findall(r"(\w+)\{([^{}]*)\}", RULES.read_text()):
         for label, values in re.findall(r'(\w+) *[=!~]+ *"([^"]*)"', matchers):
-            if label not in ("job", "namespace"):
+            if label not in ("job", "namespace") and not OF_THE_LAW.search(metric):
                 found |= {(metric, label, value) for value in values.split("|")}
     return sorted(found)
 

@@ -8,8 +8,10 @@ import urllib.request
 
 import pytest
 
+from link_line import link
 from marks import slow
 from node import PATIENCE, free_port, wait_until
+from steps.inbox import inbox
 from test_monitoring import DASHBOARD, expressions
 
 BOARD = json.loads(DASHBOARD.read_text())
@@ -25,7 +27,10 @@ class Prometheus:
         self.address, self.targets = f"127.0.0.1:{free_port()}", folder / "targets.json"
         self.watch()
         scrape = {"job_name": JOB, "file_sd_configs": [{"files": [str(self.targets)]}]}
-        config = {"global": {"scrape_interval": "1s"}, "scrape_configs": [scrape]}
+        config = {
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "scrape_configs": [scrape],
+        }
         (folder / "config.yml").write_text(json.dumps(config))
         self.process = subprocess.Popen(
             ["prometheus", "--config.file=config.yml", "--storage.tsdb.path=data",
@@ -41,7 +46,8 @@ class Prometheus:
         self.targets.with_suffix(".new").rename(self.targets)
 
     def ask(self, query, namespace):
-        values = {"job": JOB, "namespace": namespace, "publisher": ".*", "__rate_interval": "1m"}
+        values = {"job": JOB, "namespace": namespace, "publisher": ".*"}
+        values |= {"__rate_interval": "1m", "__range": "5m"}
         query = urllib.parse.quote(re.sub(r"\$(\w+)", lambda found: values[found[1]], query))
         url = f"http://{self.address}/api/v1/query?query={query}"
         with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
@@ -105,19 +111,28 @@ def test_it_is_red_through_an_outage(prometheus, cluster, node, receiver):
     leader = cluster.wait_leader()
     leader.topic()
     prometheus.watch(production=cluster.nodes, staging=[node])
-    prometheus.wait_tiles("production", "green", {"Leader": (1, "green"), "Nodes up": (3, "green")})
+    prometheus.wait_tiles("production", "green", {"Leader": (1, "green"), "Nodes up": (1, "green")})
     prometheus.wait_tiles("staging", "green", {"Nodes up": (1, "green")})
 
     leader.publisher(f"http://127.0.0.1:{free_port()}/", seconds_retry=1)
     leader.publisher(receiver.url)
     leader.publish_many(range(20))
+    inbox(leader, "hooks", max_backlog_bytes=1 << 20)
+    for _ in range(5):
+        leader.post("/in/hooks", {})
+    node.topic()
+    link(node, leader.url, "orders")
     trouble = {"Targets down": (1, "orange"), "Backlog": (20, "green")}
     prometheus.wait_tiles("production", tiles=trouble)
     for query in expressions([BOARD["panels"]]):
-        wait_until(lambda: prometheus.ask(query, "production"), f"there is data for {query}")
+        zeros_too = re.sub("(>|==) 0", ">= 0", query)
+        wait_until(lambda: prometheus.ask(zeros_too, "production"), f"there is data for {query}")
+    (dead,) = (each for each in BOARD["panels"] if each["id"] == 23)
+    assert prometheus.ask(dead["targets"][0]["expr"], "production") == []
 
-    for each in cluster.nodes[:2]:
-        each.kill()
+    cluster.nodes[0].kill()
+    prometheus.wait_tiles("production", tiles={"Nodes up": (2 / 3, "orange")})
+    cluster.nodes[1].kill()
     no_majority = {"Leader": (0, "red"), "Nodes that take messages": (0, "red")}
     prometheus.wait_tiles("production", tiles=no_majority)
     cluster.nodes[2].kill()

@@ -187,6 +187,15 @@ def test_alert_rules():
             assert rule["annotations"]["description"], rule["alert"]
 
 
+def test_the_manual_lists_each_alert_with_its_severity():
+    (group,) = yaml.safe_load(RULES.read_text())["groups"]
+    text = (ROOT / "docs" / "monitoring.md").read_text()
+    listed = re.findall(r"(\**)`(Postoffice\w+)`", text)
+    assert sorted((name, bold != "") for bold, name in listed) == sorted(
+        (rule["alert"], "page" in rule["labels"]["severity"]) for rule in group["rules"]
+    )
+
+
 def expressions(found):
     """Every query of the dashboard, wherever it stands."""
     if isinstance(found, dict):
