@@ -105,3 +105,18 @@ def test_scripts_and_previews_are_not_asked(node, fill):
     on_terminal(node, "topic", "change", "redirected", "--max-backlog-bytes=20")
     for each in (piped, redirected):
         wait_until(lambda: node.publisher_state(each)["discarded"] == 3, "they are dropped")
+
+
+def test_a_terminal_asks_before_a_header_is_lost(node, fill):
+    identity = fill("orders", {}, {**WAITING, "headers": {"X-Api-Key": "abc123"}})
+    command = ["publisher", "change", identity, "--header=x-tenant=acme", f"--url={node.url}"]
+
+    def names():
+        return {name.lower() for name in node.publisher_state(identity)["headers"]}
+
+    status, told = run_on_terminal(*command, answer="n")
+    assert (status, names()) == (1, {"x-api-key"}) and "--header 'x-api-key=***'" in told.lower()
+    status, told = run_on_terminal(*command, "--header=x-api-key=***", answer="n")
+    assert (status, names()) == (0, {"x-api-key", "x-tenant"}), told
+    good(run_at(node, *command[:-1]))
+    assert names() == {"x-tenant"}
