@@ -55,6 +55,7 @@ static int snapshot_publisher(struct store *store, const struct change_subject *
     struct publisher_row row = snapshot->publisher;
     const struct topic_state *topic = machine_topic(store, row.topic_id);
     row.former_targets = slice_of(NULL, 0);
+    row.repeats_below = 0;
     publisher_options_mask(&row.options, slice_text(SECRET_MASK), &store->arena);
     row.options.client_certificate = client_certificate_description(row.options.client_certificate);
     encoder_u64(out, progress_backlog(&publisher->progress, topic->row.messages));

@@ -37,4 +37,9 @@ struct slice former_publishers_add(struct slice list, uint32_t id,
                                    const struct publisher_options *old, struct slice targets,
                                    uint64_t end, struct arena *arena);
 
+/* Returns the latest `end` of the deleted publishers that had, or may have had, the target of
+ * `options`; 0: none has ended after the position `start`. */
+uint64_t former_publishers_end_at(struct slice list, const struct publisher_options *options,
+                                  uint64_t start);
+
 #endif

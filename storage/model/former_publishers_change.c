@@ -1,8 +1,10 @@
-/* Writes the list. Masking needs OpenSSL, which delivery must not link for reading it. */
+/* Writes the list, and searches it by target. Masking needs OpenSSL, which delivery must not link
+ * for reading it. */
 #include "former_publishers.h"
 
 #include "former_targets.h"
 #include "target_mask.h"
+#include "target_place.h"
 
 static void append_masked(struct encoder *list, struct former_publisher entry)
 {
@@ -85,4 +87,25 @@ struct slice former_publishers_add(struct slice list, uint32_t id,
     encoder_close(&last);
     encoder_close(&kept);
     return list;
+}
+
+static struct slice place_of(enum publisher_type type, struct slice target, struct arena *arena)
+{
+    return type == PUBLISHER_PUBSUB ? target : target_place(target_mask_path(target, arena), arena);
+}
+
+uint64_t former_publishers_end_at(struct slice list, const struct publisher_options *options,
+                                  uint64_t start)
+{
+    struct former_publisher entry;
+    struct arena arena = {};
+    struct slice place = list.length > 0 ? place_of(options->type, options->target, &arena) : list;
+    uint64_t end = start;
+    while (former_publishers_next(&list, &entry) == 0)
+        if (entry.end > end && (entry.target.length == 0 ||
+                                (entry.type == options->type &&
+                                 slice_equal(place_of(entry.type, entry.target, &arena), place))))
+            end = entry.end;
+    arena_close(&arena);
+    return end > start ? end : 0;
 }

@@ -41,6 +41,11 @@ static void test_the_last_forgotten_deletion_stands_for_all(void **state)
         arena_close(&arena);
     }
     struct slice list = encoder_slice(&kept);
+    const struct publisher_options other = {.type = PUBLISHER_HTTP,
+                                            .target = slice_text("http://a/other")};
+    assert_int_equal(former_publishers_end_at(list, &old, 1), BOUND_FORMER_PUBLISHERS + 9);
+    assert_int_equal(former_publishers_end_at(list, &other, 1), 9);
+    assert_int_equal(former_publishers_end_at(list, &other, 9), 0);
     assert_null(memmem(list.data, list.length, "secret", 6));
     assert_int_equal(former_publishers_next(&list, &entry), 0);
     assert_true(entry.id == 9 && entry.end == 9 && entry.target.length == 0);
