@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "src/targets/address/reached_hosts.h"
 #include "storage/model/feature_level.h"
+#include "storage/model/short_hosts.h"
 
 void short_host_keeper_applied(struct short_host_keeper *keeper, const struct applied *applied)
 {
@@ -18,6 +19,12 @@ static void on_proposed(void *context, uint64_t, int code, uint64_t, const struc
         keeper->is_loaded = false;
 }
 
+static void propose(struct short_host_keeper *keeper, uint64_t hash)
+{
+    command_short_host_encode(proposer_begin(keeper->proposer), clock_wall_ms(), &hash);
+    proposer_end(keeper->proposer, on_proposed, keeper, 0);
+}
+
 void short_host_keeper_turn(struct short_host_keeper *keeper)
 {
     uint64_t hash;
@@ -25,7 +32,8 @@ void short_host_keeper_turn(struct short_host_keeper *keeper)
         reached_hosts_load(catalog_short_hosts(keeper->catalog));
     keeper->is_loaded = true;
     while (proposer_check(keeper->proposer, 0) == 0 && reached_hosts_take(&hash)) {
-        command_short_host_encode(proposer_begin(keeper->proposer), clock_wall_ms(), &hash);
-        proposer_end(keeper->proposer, on_proposed, keeper, 0);
+        if (catalog_identity(keeper->catalog)->level < FEATURE_LEVEL_SURE_HOSTS)
+            propose(keeper, hash);
+        propose(keeper, short_host_sure(hash));
     }
 }

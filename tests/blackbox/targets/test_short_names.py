@@ -187,3 +187,23 @@ def test_a_host_that_only_fails_in_a_search_domain_is_not_kept(server, receivers
     wait_until(lambda: node.publisher_state(1)["last_error"], "an attempt has failed")
     restart_without_service(node, server)
     public.wait_messages([message])
+
+
+def test_autopath_leads_no_message_to_the_public_host(server, receivers, new_node):
+    """CoreDNS's autopath answers for a missing Service with an alias of the public name."""
+    service, stranger = receivers
+    node = new_node(prefix=server.prefix())
+    deliver_once(node, service)
+    server.aliases[SERVICE] = ("orders.shop", 1)
+    wait_refusal(restart_without_service(node, server))
+    assert not stranger.arrived()
+
+
+def test_autopath_bans_no_public_host(server, receivers, new_node):
+    service, public = receivers
+    server.aliases[SERVICE] = ("orders.shop", 1)
+    node = new_node(prefix=server.prefix())
+    deliver_once(node, service)
+    del server.aliases[SERVICE]
+    restart_without_service(node, server).publish(2)
+    public.wait_requests(2)
