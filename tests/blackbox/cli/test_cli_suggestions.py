@@ -5,8 +5,10 @@ import os
 import pty
 import re
 import shlex
+import signal
 import subprocess
 import termios
+from contextlib import closing
 
 import pytest
 
@@ -99,6 +101,36 @@ def test_a_node_names_its_web_admin_and_stops_with_its_terminal(new_node):
             written += os.read(master, 65536)
         os.close(master)
         assert process.wait(PATIENCE) == 0
+    finally:
+        process.kill()
+        process.wait()
+
+
+def test_a_node_that_has_outlived_its_terminal_reloads_on_sighup(new_node):
+    """The terminal does not control the node, so no signal comes when it closes."""
+
+    def wait_ticks(count):
+        with closing(node.connect()) as connection:
+            connection.request("GET", "/api/events?types=stats")
+            stream = connection.getresponse()
+            while count > 0:
+                line = stream.readline()
+                assert line, "the node has stopped"
+                count -= line.startswith(b"event: stats")
+
+    node = new_node(start=False)
+    master, slave = pty.openpty()
+    process = subprocess.Popen(node.command(), stderr=slave, env=environment())
+    os.close(slave)
+    try:
+        written = b""
+        while b"started" not in written:
+            written += os.read(master, 65536)
+        os.close(master)
+        wait_ticks(3)
+        process.send_signal(signal.SIGHUP)
+        wait_ticks(2)
+        assert node.get("/readyz").status == 200 and process.poll() is None
     finally:
         process.kill()
         process.wait()
