@@ -81,20 +81,25 @@ static void print_json(json_t *found)
 
 /* Handles an error response and returns the exit status. */
 static int handle_refusal(struct client *client, const struct invocation *invocation,
-                          const struct creation *creation, const struct answer *refusal)
+                          struct creation creation, const struct answer *refusal)
 {
+    char holder[64];
+    long long holder_id = json_count_of(refusal->json, "publisher_id");
+    snprintf(holder, sizeof holder, "/api/publishers/%lld", holder_id);
+    if (holder_id != 0)
+        creation.existing = holder;
     struct answer kept = *refusal;
     json_t *json = json_incref((json_t *)(uintptr_t)refusal->json);
-    json_t *found = refusal->status == CONFLICT ? find(client, creation) : NULL;
+    json_t *found = refusal->status == CONFLICT ? find(client, &creation) : NULL;
     kept.json = json;
     if (found == NULL)
         client_report(client, invocation, &kept);
     else if (flag_given(invocation, "json"))
         print_json(found);
     else
-        creation->show_found(invocation, found);
-    if (found == NULL && kept.status == CONFLICT && creation->on_conflict != NULL)
-        creation->on_conflict(client, invocation, creation);
+        creation.show_found(invocation, found);
+    if (found == NULL && kept.status == CONFLICT && creation.on_conflict != NULL)
+        creation.on_conflict(client, invocation, &creation);
     int status = found == NULL ? STATUS_FAILED : STATUS_DONE;
     json_decref(found);
     json_decref(json);
@@ -113,7 +118,7 @@ int creation_run(const struct invocation *invocation, const struct creation *cre
     struct answer answer = client_call(client, &request);
     bool good = answer.status >= 200 && answer.status <= 299;
     if (!good)
-        status = handle_refusal(client, invocation, creation, &answer);
+        status = handle_refusal(client, invocation, *creation, &answer);
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else

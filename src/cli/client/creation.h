@@ -8,7 +8,8 @@
 struct creation {
     const char *path;         /* The path for the POST. */
     const char *preview_path; /* The path to which a dry run posts instead; otherwise NULL. */
-    /* The path of the existing object, or of a list that has it. */
+    /* The path of the existing object, or of a list that has it. An error that names the object
+     * overrides it. */
     const char *existing;
     json_t *body;            /* The request's body, which creation_run() frees. */
     answer_show *show;       /* Prints the new object. */

@@ -1342,6 +1342,11 @@ export interface components {
              * @description With 507: that topic's `max_backlog_bytes`, or the size above which a nearly full store refuses a topic.
              */
             limit_bytes?: number;
+            /**
+             * Format: int64
+             * @description With a new publisher's 409: the one that has its target, if you may see it.
+             */
+            publisher_id?: number;
             /** @description Also in the header x-request-id and in the log. */
             request_id: string;
             /** @description The invalid parts of the request. */
@@ -1779,7 +1784,7 @@ export interface components {
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true if the URL has a long random part or a parameter whose name suggests a credential, or is a webhook of Slack, Discord or Teams. The response then has a warning. */
+            /** @description true: the target's path and query are a credential, so responses mask them. Default: true, with a warning, if the URL has a long random part or a parameter such as `token`, or is a webhook of Slack, Discord or Teams. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
@@ -1902,7 +1907,7 @@ export interface components {
              * @enum {string|null}
              */
             of_customer?: "no" | "unsigned" | "confined" | "yes" | null;
-            /** @description true: the target's path and query are a credential, as in a Slack webhook URL, so responses mask them. Default: true if the URL has a long random part or a parameter whose name suggests a credential, or is a webhook of Slack, Discord or Teams. The response then has a warning. */
+            /** @description true: the target's path and query are a credential, so responses mask them. Default: true, with a warning, if the URL has a long random part or a parameter such as `token`, or is a webhook of Slack, Discord or Teams. */
             target_is_secret?: boolean | null;
             /**
              * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
@@ -5423,7 +5428,7 @@ export interface operations {
                  */
                 host?: string;
                 /**
-                 * @description Part of the name, the topic, the target or the description. The case of the letters A to Z does not matter.
+                 * @description Part of the name, topic, target or description, ignoring the case of A to Z. Or a whole hidden URL.
                  * @example example.com
                  */
                 q?: string;
@@ -6927,6 +6932,7 @@ export interface operations {
                 content: {
                     "application/json": {
                         data: components["schemas"]["TokenMade"];
+                        warnings?: components["schemas"]["Warnings"];
                     };
                 };
             };
