@@ -83,6 +83,9 @@ def call(customer, method, path, body):
         told["data"] = [{**each, "id": None} for each in told["data"]]
     if answer.status == 201:  # The vendor has used up some ids.
         told["data"] |= {"id": None, "diagnosis": None}
+    if "publisher_id" in (told or {}):  # A conflict names the one that the customer has created.
+        assert customer.get(f"/api/publishers/{told['publisher_id']}").status == 200
+        told["publisher_id"] = None
     return answer.status, told
 
 
