@@ -134,7 +134,7 @@ def test_each_stuck_publisher_has_one_alert(node, new_receiver, tmp_path):
         "absent": ("pull://anonymous", {}, ["good"], "absent", 1, stuck),
         "down": (
             "http://127.0.0.1:1/", {}, ["good"] * 9, "circuit_open", 9,
-            ("PostofficeCircuitOpen", "page"),
+            ("PostofficeCircuitOpen", "ticket"),
         ),
         "blocked": (picky(500), by_key, ["bad", "good"], "blocked", 2, stuck),
         "undecided": (
