@@ -347,3 +347,4 @@ def test_install_puts_all_in_place(tmp_path):
     assert "__postoffice" in (share / "fish/vendor_completions.d/postoffice.fish").read_text()
     assert (share / "zsh/site-functions/_postoffice").read_text().startswith("#compdef")
     assert (tmp_path / "bin/postoffice").exists()
+    assert sorted(os.listdir(share / "postoffice")) == ["alerts.yml", "postoffice.json"]
