@@ -27,7 +27,7 @@ def promtool(*arguments, stdin=None):
         input=stdin,
         capture_output=True,
         text=True,
-        timeout=300,  # It computes days of series, on a busy machine.
+        timeout=1200,  # It computes days of series, on a busy machine.
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
