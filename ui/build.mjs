@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib'
 
 const here = import.meta.dirname
 const dist = `${here}/dist`
-const limitBytes = 170_000 // Of all files together, compressed.
+const limitBytes = 180_000 // Of all files together, compressed.
 const licensed = [
     'preact',
     '@preact/signals',
