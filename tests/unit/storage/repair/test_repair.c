@@ -164,8 +164,10 @@ static void repair_each_index(struct trial *trial)
             expect_sound(&trial->first);
             return;
         }
-        /* These runs come back in other pieces, and `kidx` with all messages that have a key. */
-        if (i == DATABASE_LOG || i == DATABASE_GONE || i == DATABASE_KEY_INDEX)
+        /* These runs come back in other pieces, and `kidx` with all messages that have a key.
+         * `spos` comes back without the former due time of a cancelled message. */
+        if (i == DATABASE_LOG || i == DATABASE_GONE || i == DATABASE_KEY_INDEX ||
+            i == DATABASE_RELEASED)
             expect_as_modelled(trial, i);
         else
             expect_hash(&trial->first, hash, i);
