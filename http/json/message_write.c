@@ -132,6 +132,8 @@ void message_write(struct json_writer *json, const struct backend_result *result
     provenance_write(json, message);
     json_member_time(json, "schedule_at", message->schedule_ms);
     json_member_boolean(json, "cancelled", message->cancelled);
+    if (depth == MESSAGE_WHOLE && message->cancelled)
+        json_member_time(json, "was_scheduled_for", view->former_due_ms);
     json_member_string(json, "state", state_of(view));
     if (view->partial)
         json_member_boolean(json, "deliveries_partial", true);

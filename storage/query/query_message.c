@@ -114,6 +114,10 @@ int query_message(struct view *view, uint64_t id, struct arena *arena, struct me
         rc = position_of(&view->transaction, &ret->message, &position, error);
     if (rc == 0)
         rc = all_deliveries(view, position, arena, ret, error);
+    struct released_row released = {};
+    if (rc == 0 && ret->message.cancelled)
+        rc = released_row_get(&view->transaction, id, &released, error);
+    ret->former_due_ms = released.former_due_ms;
     return rc == ERR_NOT_FOUND
                ? error_set(error, rc, "message %llu: %s", (unsigned long long)id, error_text(rc))
                : rc;

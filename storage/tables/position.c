@@ -3,16 +3,40 @@
 #include "storage/model/command.h"
 #include "storage/tables/body.h"
 
-int position_of_released(struct transaction *transaction, uint64_t id, uint64_t *ret_position,
-                         struct error *error)
+void released_row_encode(struct encoder *out, struct released_row row)
+{
+    encoder_u64(out, row.position);
+    if (row.former_due_ms != 0)
+        encoder_u64(out, row.former_due_ms);
+}
+
+int released_row_decode(struct slice content, struct released_row *ret_row)
+{
+    const size_t size = sizeof(uint64_t);
+    bool has_due = content.length == 2 * size;
+    ret_row->former_due_ms = has_due ? get_u64(content.data + size) : 0;
+    return number_row_decode(has_due ? slice_of(content.data, size) : content, &ret_row->position);
+}
+
+int released_row_get(struct transaction *transaction, uint64_t id, struct released_row *ret_row,
+                     struct error *error)
 {
     struct key key = key_of_u64(id);
     struct slice content;
-    *ret_position = 0;
+    *ret_row = (struct released_row){};
     int rc = record_get(transaction, DATABASE_RELEASED, key_slice(&key), &content, error);
-    if (rc == 0 && number_row_decode(content, ret_position) != 0)
+    if (rc == 0 && released_row_decode(content, ret_row) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_RELEASED, key_slice(&key));
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int position_of_released(struct transaction *transaction, uint64_t id, uint64_t *ret_position,
+                         struct error *error)
+{
+    struct released_row row;
+    int rc = released_row_get(transaction, id, &row, error);
+    *ret_position = row.position;
+    return rc;
 }
 
 int position_of(struct transaction *transaction, const struct message *message,

@@ -16,6 +16,18 @@ int position_of(struct transaction *transaction, const struct message *message,
 int position_of_released(struct transaction *transaction, uint64_t id, uint64_t *ret_position,
                          struct error *error);
 
+/* A row of `spos`. */
+struct released_row {
+    uint64_t position;
+    /* The due time of a message that was cancelled before it; else 0. A repair cannot derive it. */
+    uint64_t former_due_ms;
+};
+void released_row_encode(struct encoder *out, struct released_row row);
+int released_row_decode(struct slice content, struct released_row *ret_row);
+/* *ret_row is all 0 unless the message was scheduled and has been released. */
+int released_row_get(struct transaction *transaction, uint64_t id, struct released_row *ret_row,
+                     struct error *error);
+
 struct message_place {
     uint32_t topic_id;
     uint64_t position; /* 0: it is still scheduled. */
