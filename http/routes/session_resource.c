@@ -20,6 +20,25 @@ static void write_event_types(struct json_writer *json, const struct event_types
     json_write_end(json, ']');
 }
 
+static void write_states(struct json_writer *json, const char *name, int first, int last)
+{
+    json_write_name(json, name);
+    json_write_begin(json, '[');
+    for (int state = first; state <= last; state++)
+        json_write_text(json, slice_text(delivery_state_text((enum delivery_state)state)));
+    json_write_end(json, ']');
+}
+
+/* Writes the states that a decision on one message can change (storage/apply/apply_decision.c). */
+static void write_decisions(struct json_writer *json)
+{
+    json_write_name(json, "decisions");
+    json_write_begin(json, '{');
+    write_states(json, "retry", DELIVERY_RETRYING, DELIVERY_DISCARDED);
+    write_states(json, "discard", DELIVERY_SCHEDULED, DELIVERY_DEAD);
+    json_write_end(json, '}');
+}
+
 /* `caller` is NULL if nobody is signed in and a token is needed. */
 static void send_session(struct request *request, const struct backend_caller *caller)
 {
@@ -44,6 +63,8 @@ static void send_session(struct request *request, const struct backend_caller *c
     json_member_string(&json, "portal_name", request->server->options.portal_name);
     json_member_u64_or_null(&json, "customer_disable_after_seconds",
                             caller == NULL ? 0 : request->server->options.disable_seconds);
+    if (caller != NULL)
+        write_decisions(&json);
     json_write_end(&json, '}');
     request_header(request, "cache-control", slice_text("no-store"));
     request_send_json(request, 200);
