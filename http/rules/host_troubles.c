@@ -70,6 +70,7 @@ void host_troubles_count(struct host_troubles *hosts, enum trouble_kind kind,
     trouble->first_rank = rank;
     trouble->diagnosis = cause_text(diagnosis->cause);
     trouble->needs_operator = diagnosis->needs_operator;
+    trouble->customer_advice = diagnosis->customer_advice;
     const char *title = trouble->first.title != NULL
                             ? trouble->first.title
                             : publisher_trouble_title(list, view, diagnosis->cause);

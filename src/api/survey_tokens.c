@@ -13,6 +13,7 @@ static void advise(struct survey *survey, struct trouble_entry *entry, const cha
                                     "client the new secret.";
     entry->advice =
         troubles_print(survey->list, "%s If nobody needs it any more, revoke it.", entry->remedy);
+    entry->token = is_of_cluster ? name : NULL;
     if (is_of_cluster)
         entry->command =
             troubles_print(survey->list, "postoffice token rotate %s --expires 90d", name);
