@@ -1,5 +1,6 @@
-/* Erases a message, or all of its key: counted before, and for good. */
+/* Erases a message, all of its key, or the ticked ones: counted before, and for good. */
 import { useEffect, useState } from 'preact/hooks'
+import { asProblem } from '../api/problem.ts'
 import { ask, queryText, warnings } from '../api/request.ts'
 import type { Message, MessageCount } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
@@ -17,6 +18,67 @@ function byKey(message: Message, dryRun: boolean): Promise<MessageCount> {
     })
 }
 
+type Sum = Required<Pick<MessageCount, 'messages' | 'undelivered' | 'in_flight'>>
+
+function add(sum: Sum, part: MessageCount): void {
+    for (const name of ['messages', 'undelivered', 'in_flight'] as const) sum[name] += part[name] ?? 0
+}
+
+function erased(sum: Sum): string {
+    return `${counted(sum.messages, 'message was', 'messages were')} erased. ${givenUp(sum)}`.trim()
+}
+
+function Remains() {
+    return (
+        <p class="soft">
+            The topic’s replays and discards lose the texts and filters that they selected by. The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Copies in existing backups are not erased,
+            nor are copies that were already delivered to targets or to other Postoffice clusters.
+        </p>
+    )
+}
+
+/** Passes a message that is gone, so that an erasure that has failed midway can be repeated. */
+async function byIds(ids: number[], dryRun: boolean): Promise<Sum> {
+    const sum = { messages: 0, undelivered: 0, in_flight: 0 }
+    for (const id of ids) {
+        try {
+            add(sum, await ask<MessageCount>(`api/messages/${id}`, { method: 'DELETE', query: dryRun ? { dry_run: 'true' } : {} }))
+        } catch (thrown) {
+            if (asProblem(thrown).status !== 404) throw thrown
+        }
+    }
+    return sum
+}
+
+export function EraseChosen(props: { ids: number[]; onDone: (words: string) => void; onClose: () => void }) {
+    // The rows behind the dialog go as they are erased.
+    const [ids] = useState(props.ids)
+    const { problem, result: found, run } = useAction<Sum>()
+    useEffect(() => {
+        void run(() => byIds(ids, true))
+    }, [])
+    const losses = givenUp(found ?? {})
+    return (
+        <ActionDialog
+            title={`Erase ${counted(found?.messages ?? ids.length, 'message')}?`}
+            button="Erase"
+            grave
+            word="erase"
+            disabled={found === undefined}
+            action={async () => props.onDone(erased(await byIds(ids, false)))}
+            onClose={props.onClose}
+        >
+            <p>
+                Erasing deletes their payloads, ordering keys and attributes, and what their targets responded. They are never sent again, to any target. This can’t be
+                undone.
+            </p>
+            {losses === '' ? null : <p class="notice">{losses}</p>}
+            <Remains />
+            <Trouble problem={problem} />
+        </ActionDialog>
+    )
+}
+
 export function Erase(props: { message: Message; onClose: () => void }) {
     const { message } = props
     const [all, setAll] = useState(false)
@@ -32,10 +94,10 @@ export function Erase(props: { message: Message; onClose: () => void }) {
         const sum = { messages: 0, undelivered: 0, in_flight: 0 }
         for (let more = true; more; ) {
             const part = await (all ? byKey(message, false) : ask<MessageCount>(`api/messages/${message.id}`, { method: 'DELETE' }))
-            for (const name of ['messages', 'undelivered', 'in_flight'] as const) sum[name] += part[name] ?? 0
+            add(sum, part)
             more = all && !part.complete
         }
-        warnings.value = [{ pointer: '', detail: `${counted(sum.messages, 'message was', 'messages were')} erased. ${givenUp(sum)}`.trim() }]
+        warnings.value = [{ pointer: '', detail: erased(sum) }]
         go(topicPage(message.topic), { replace: true })
         refreshAll('api/topics')
     }
@@ -68,10 +130,7 @@ export function Erase(props: { message: Message; onClose: () => void }) {
                 </fieldset>
             )}
             {losses === '' ? null : <p class="notice">{losses}</p>}
-            <p class="soft">
-                The topic’s replays and discards lose the texts and filters that they selected by. The erased data may stay in each node’s files until you run <code>postoffice compact</code>. Copies in existing backups are not erased,
-                nor are copies that were already delivered to targets or to other Postoffice clusters.
-            </p>
+            <Remains />
             <Trouble problem={problem} />
         </ActionDialog>
     )

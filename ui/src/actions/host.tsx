@@ -2,14 +2,16 @@
 import { useEffect, useState } from 'preact/hooks'
 import { asProblem } from '../api/problem.ts'
 import { ask, askList, newKey } from '../api/request.ts'
-import type { Publisher, PublisherPage } from '../api/schema.ts'
+import type { Publisher, PublisherPage, ReplayTried } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Name } from '../parts/name.tsx'
 import { refreshAll } from '../state/resource.ts'
 import { go } from '../state/route.ts'
+import { session } from '../state/session.ts'
 import { givenReason } from '../words/happened.ts'
 import { count, counted, upTo } from '../words/number.ts'
+import { asSearch } from '../words/selection.ts'
 import { isAbandoned } from '../words/verdict.ts'
 import { ReplayOrderNotes, type ReplayOrder } from './order-warning.tsx'
 
@@ -43,11 +45,13 @@ const nothing: Record<HostAction, string> = {
 
 async function countDead(publisher: Publisher): Promise<Step> {
     const path = `api/publishers/${publisher.id}/replay`
-    const { matched, complete, order, last_id: to } = await ask<{ matched: number; complete: boolean; order?: ReplayOrder; last_id: number | null }>(path, {
+    const { matched, complete, order, left = [], last_id: to } = await ask<ReplayTried>(path, {
         method: 'POST',
-        body: { state: 'dead', dry_run: true },
+        body: { ...asSearch({ state: ['dead'] }, session.peek()?.level ?? 0), dry_run: true },
     })
-    return { publisher, remark: count(matched), matched, complete, order, body: { state: 'dead', to } }
+    const rest = left.reduce((sum, { messages }) => sum + messages, 0)
+    const remark = count(matched) + (rest === 0 ? '' : `, but not the ${count(rest)} that its filter excludes, or that later messages supersede`)
+    return { publisher, remark, matched, complete, order, body: { state: 'dead', to } }
 }
 
 /** One publisher's refusal must not hold up the others. */

@@ -124,7 +124,7 @@ export function Running({ replay, onClose }: { replay: Replay; onClose: () => vo
                             await refreshed('api/replays')
                         }}
                     >
-                        Cancel replay
+                        Cancel {sends ? 'replay' : 'discard'}
                     </ActionButton>
                 ) : null}
                 <button type="button" ref={last} class="main" onClick={onClose}>

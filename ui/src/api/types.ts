@@ -204,7 +204,7 @@ export interface paths {
         put?: never;
         /**
          * Discard a message
-         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation. A request that is in flight may still succeed. If it fails, the delivery is discarded. The response is 200 if at least one delivery was discarded at once, so check its `deliveries`.
+         * @description Gives up the message's deliveries. Without `publisher`, this also cancels a scheduled message: the message is discarded for all publishers, including future ones, and its `schedule_at` becomes the time of the cancellation. `was_scheduled_for` keeps the due time. A request that is in flight may still succeed. If it fails, the delivery is discarded. The response is 200 if at least one delivery was discarded at once, so check its `deliveries`.
          */
         post: operations["discardMessage"];
         delete?: never;
@@ -1401,7 +1401,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. */
+            /** @description How many publishers the topic may have. A customer's request counts only its own. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -1466,7 +1466,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. Default: 20 for the role `subscribe`, otherwise no limit. */
+            /** @description How many publishers the topic may have. A customer's request counts only its own. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -2567,6 +2567,11 @@ export interface components {
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
+            /**
+             * Format: date-time
+             * @description Only if it was cancelled: its due time until then; null if that is not known.
+             */
+            was_scheduled_for?: string | null;
         };
         MessageListed: {
             /**
@@ -2744,6 +2749,8 @@ export interface components {
             advice: string;
             /** @description A command for that step. */
             command: string | null;
+            /** @description Only for a token of the cluster that must be renewed: its name. */
+            token?: string;
         };
         /** @description The publishers of one host that have the same problem for the same cause. Paused publishers are also grouped by the reason of their pause. The fields from `publisher` on describe the one that has waited longest. */
         HostTrouble: {
@@ -2796,6 +2803,8 @@ export interface components {
             advice: string;
             /** @description A command for that step. */
             command: string | null;
+            /** @description As in the diagnosis of `publisher`. */
+            customer_advice?: string;
         };
         FormerPublisher: {
             /**
@@ -2844,6 +2853,8 @@ export interface components {
         };
         /** @description What holds a publisher up, and what to do about it. */
         Diagnosis: {
+            /** @description Only for a customer's publisher: the next step, as the portal words it. */
+            customer_advice?: string;
             /**
              * @description The main cause, for programs.
              * @enum {string}
@@ -3127,6 +3138,8 @@ export interface components {
             force?: boolean | null;
             /** @description true: only count, change nothing. */
             dry_run?: boolean | null;
+            /** @description true: `state` may name any states, as in a search, and the action takes those that it can. Without `state`, a discard also takes scheduled messages. A dry run without `from` and `to` reports the rest in `left`. */
+            as_search?: boolean | null;
         };
         TokenCreate: {
             /** @description A unique name of 1 to 64 letters, digits, `.`, `_` or `-`. The audit log, idempotency keys, links and pull targets refer to it. */
@@ -3187,6 +3200,8 @@ export interface components {
             level?: number;
             /** @description The types in this node's --event-types-file. It is empty for a caller who is not signed in. */
             event_types?: components["schemas"]["EventType"][];
+            /** @description Absent if nobody is signed in. */
+            decisions?: components["schemas"]["Decisions"];
         };
         /** @description A type of events that customers can subscribe to. */
         EventType: {
@@ -3349,6 +3364,11 @@ export interface components {
             missing?: string[];
             /** @description The first request for that message, if there is one. */
             request?: components["schemas"]["TargetRequest"];
+            /**
+             * Format: int64
+             * @description What this option would be. Its default depends on other options.
+             */
+            max_in_flight?: number;
         };
         TargetRequest: {
             /**
@@ -3536,6 +3556,27 @@ export interface components {
             /** @description The ids of up to eight of those replays. */
             replays: number[];
         };
+        ReplayLeft: {
+            /**
+             * @description `waiting`: they will be sent anyway. `finished`: there is nothing to discard. `not_named`: they are discarded, and `state` is not given. `cancelled`: only a retry sends them. `excluded`: the filter excludes them, or later ones supersede them. `outdated`: later messages of the order have been removed.
+             * @enum {string}
+             */
+            reason: "waiting" | "finished" | "not_named" | "cancelled" | "excluded" | "outdated";
+            /** @description The state of their deliveries. */
+            state: components["schemas"]["DeliveryState"];
+            /**
+             * Format: int64
+             * @description The number of these messages.
+             */
+            messages: number;
+        };
+        /** @description The states of a delivery that a request for one message can change. */
+        Decisions: {
+            /** @description Those that a retry takes. */
+            retry: components["schemas"]["DeliveryState"][];
+            /** @description Those that a discard takes. */
+            discard: components["schemas"]["DeliveryState"][];
+        };
         ReplayTried: {
             /**
              * Format: int64
@@ -3589,6 +3630,10 @@ export interface components {
             };
             /** @description Up to ten of them. */
             sample: components["schemas"]["MessageListed"][];
+            /** @description Only with `as_search`: the messages that the same search lists, but that the action leaves. `scheduled_left` is not among them. */
+            left?: components["schemas"]["ReplayLeft"][];
+            /** @description false: more may be left, because not all messages were examined. */
+            left_complete?: boolean;
         };
         ReplayResponse: {
             /** @description The replay, or the result of a dry run. */

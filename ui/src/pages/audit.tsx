@@ -6,7 +6,7 @@ import { FilterField } from '../parts/filter-field.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { here } from '../state/route.ts'
+import { go, here } from '../state/route.ts'
 import { auditChanges, auditSubject, inWords } from '../words/difference.ts'
 import { topicPage } from '../words/target.ts'
 import { publisherOptions, topicOptions } from './options.ts'
@@ -102,7 +102,9 @@ export function AuditTable(props: {
     query: Record<string, string | null>
     title: string
 }) {
-    const [cursor, setCursor] = useState<string | null>(null)
+    const { path, query } = here.value
+    const cursor = query.get('cursor')
+    const setCursor = (next: string | null): void => go(path + queryText({ ...Object.fromEntries(query), cursor: next }))
     const entries = useResource<Page<AuditEntry>>('api/audit', { ...props.query, cursor, limit })
     return (
         <Loaded of={entries} keep>

@@ -1,10 +1,11 @@
 /* The API, from the node's own description: each route with its role, its
  * fields and a request that works here. */
-import { useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { Copy } from '../parts/action.tsx'
+import { FilterField } from '../parts/filter-field.tsx'
 import { Loaded } from '../parts/loaded.tsx'
 import { useResource } from '../state/resource.ts'
-import { wholeAddress } from '../state/route.ts'
+import { here, wholeAddress } from '../state/route.ts'
 import { isCustomer, may, session, type Role } from '../state/session.ts'
 import { bodyOf, exampleOf, findRoutes, responsesOf, routesOf, typeOf, type Description, type Route } from '../words/reference.ts'
 
@@ -92,13 +93,21 @@ function mayUse({ operation }: Route): boolean {
 
 function One(props: { of: Description; route: Route }) {
     const { of, route } = props
-    const [open, setOpen] = useState(false)
+    const id = route.operation.operationId ?? ''
+    const isLinked = here.value.query.get('route') === id
+    const [open, setOpen] = useState(isLinked)
+    const element = useRef<HTMLDetailsElement>(null)
+    useEffect(() => {
+        if (isLinked) element.current?.scrollIntoView()
+    }, [isLinked])
     const example = exampleOf(route, wholeAddress('./'), session.value?.needed === true)
     const role = route.operation['x-role'] ?? 'none'
     const otherRole = route.operation['x-subscribe'] === true ? 'subscribe' : route.operation['x-own-role']
     return (
         <details
             class="route"
+            ref={element}
+            open={open}
             onToggle={(event) => {
                 setOpen(event.currentTarget.open)
             }}
@@ -119,7 +128,8 @@ function One(props: { of: Description; route: Route }) {
                                 : role === 'any'
                                   ? 'Needs a token of any role but monitor and backup.'
                                   : `Needs the role ${role}${otherRole === undefined ? '' : ` or ${otherRole}`}${mayUse(route) ? '' : ', which you do not have'}.`}
-                        </span>
+                        </span>{' '}
+                        <a href={`reference?route=${id}`}>Link to this route</a>
                     </p>
                     <Fields of={of} route={route} />
                     {example === undefined ? null : (
@@ -137,7 +147,7 @@ function One(props: { of: Description; route: Route }) {
 
 export function Reference({ isOwnOnly = false }: { isOwnOnly?: boolean }) {
     const description = useResource<Description>('openapi.json', {}, { anyNode: true, poll: false })
-    const [filter, setFilter] = useState('')
+    const filter = here.value.query.get('q') ?? ''
     return (
         <>
             <div class="head">
@@ -151,16 +161,7 @@ export function Reference({ isOwnOnly = false }: { isOwnOnly?: boolean }) {
                 In the examples, replace words in capitals, such as ID, by your own values.
             </p>
             <div class="filters" role="search">
-                <input
-                    class="field"
-                    type="search"
-                    aria-label="Filter routes"
-                    placeholder="replay, /api/topics, …"
-                    value={filter}
-                    onInput={(event) => {
-                        setFilter(event.currentTarget.value)
-                    }}
-                />
+                <FilterField name="q" label="Filter routes" placeholder="replay, /api/topics, …" />
             </div>
             <Loaded of={description}>
                 {(of) => {

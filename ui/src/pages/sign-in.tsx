@@ -3,8 +3,9 @@ import { useEffect, useState } from 'preact/hooks'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { refreshAll } from '../state/resource.ts'
-import { go, here } from '../state/route.ts'
+import { go, here, wholeAddress } from '../state/route.ts'
 import { cameByLink, isCustomer, linkHasEnded, portalName, session, showOtherAccount, signIn, usualPortalName } from '../state/session.ts'
+import { shellQuote } from '../words/command.ts'
 
 function TokenForm() {
     const [token, setToken] = useState('')
@@ -89,9 +90,9 @@ export function SignIn() {
                     {isPortal ? <p>Ask the provider of this service.</p> : null}
                     <p>
                         {isPortal ? `For operators${cluster === '' ? '' : ` of the cluster ${cluster}`}: an` : 'Ask the operator of this cluster. An'} admin can create
-                        a token on the page <b>Tokens</b>, or with this command:
+                        a token on the page <b>Tokens</b>, or with this command and an admin token in <code>POSTOFFICE_TOKEN</code>:
                     </p>
-                    <pre class="said">postoffice token create --name NAME --role operate --file FILE</pre>
+                    <pre class="said">postoffice token create --name NAME --role operate --url {shellQuote(wholeAddress('./').slice(0, -1))}</pre>
                 </details>
             </main>
         </div>

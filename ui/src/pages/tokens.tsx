@@ -1,9 +1,10 @@
 /* Tokens: who may do what. A token itself is shown once. */
 import { signal } from '@preact/signals'
 import { useState } from 'preact/hooks'
-import { ask, askWhole, type Warning } from '../api/request.ts'
+import { ask, askWhole, queryText, type Warning } from '../api/request.ts'
 import type { Page, Token } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
+import { Copy } from '../parts/action.tsx'
 import { faultOf, Field, TextField } from '../parts/field.tsx'
 import { FilterField } from '../parts/filter-field.tsx'
 import { Loaded } from '../parts/loaded.tsx'
@@ -11,7 +12,7 @@ import { SecretOnce } from '../parts/secret.tsx'
 import { Time } from '../parts/time.tsx'
 import { now } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
-import { here, wholeAddress } from '../state/route.ts'
+import { go, here, wholeAddress } from '../state/route.ts'
 import { session, signIn } from '../state/session.ts'
 
 const limit = 100
@@ -22,7 +23,7 @@ const roles: [Token['role'], string][] = [
     ['monitor', 'monitor: may read the metrics, nothing else'],
     ['backup', 'backup: may download a backup, which has all messages and secrets'],
     ['subscribe', 'subscribe: a customer, who may see some topics and manage their HTTP publishers'],
-    ['read', 'read: may see everything but tokens and the audit log'],
+    ['read', 'read: may see everything but the list of tokens and the audit log'],
     ['operate', 'operate: may also change topics and publishers, and send or discard messages'],
     ['admin', 'admin: may do everything'],
 ]
@@ -42,6 +43,13 @@ function expiryIn(hours: number): { expires_at?: string } {
 
 function hasExpired(token: Token): boolean {
     return token.expires_at != null && new Date(token.expires_at) <= now.value
+}
+
+const renewalHours = 90 * 24
+
+/** A token that lasts longer needs no renewal yet. */
+function endsSoon(token: Token): boolean {
+    return token.expires_at != null && Date.parse(token.expires_at) < now.value.getTime() + 30 * 24 * 3_600_000
 }
 
 interface Made {
@@ -67,6 +75,7 @@ async function create(body: Record<string, unknown>): Promise<void> {
 export function NewToken() {
     const made = newToken.value
     if (made === undefined) return null
+    const link = wholeAddress(`./#token=${made.token}`)
     return (
         <SecretOnce
             title={`The token of ${made.name}`}
@@ -84,7 +93,7 @@ export function NewToken() {
             {made.role !== 'subscribe' ? null : (
                 <>
                     {' '}
-                    This link signs the customer in: <code>{wholeAddress(`./#token=${made.token}`)}</code>
+                    This link signs the customer in: <code>{link}</code> <Copy text={link}>Copy the link</Copy>
                 </>
             )}
         </SecretOnce>
@@ -185,17 +194,19 @@ const overlaps: [number, string][] = [
     [7 * 86_400, 'in a week'],
 ]
 
-function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }) {
+/** A renewal is a rotation with a later expiry. */
+function Rotate(props: { token: Token; renews: boolean; onClose: () => void; onDone: () => void }) {
     const { name } = props.token
     const isLast = props.token.last_admin === true
     const [seconds, setSeconds] = useState(86_400)
-    const expired = hasExpired(props.token)
-    const [hours, setHours] = useState(expired ? 90 * 24 : 0)
+    const needsExpiry = props.renews || hasExpired(props.token)
+    const [hours, setHours] = useState(needsExpiry ? renewalHours : 0)
+    const verb = props.renews ? 'Renew' : 'Rotate'
     return (
         <ActionDialog
-            title={`Rotate the token “${name}”?`}
+            title={`${verb} the token “${name}”?`}
             onClose={props.onClose}
-            button="Rotate"
+            button={verb}
             action={async () => {
                 const isOwn = session.value?.name === name
                 const made = await ask<Made>(`api/tokens/${encodeURIComponent(name)}/rotate`, {
@@ -209,6 +220,12 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
             }}
         >
             <p>The token gets a new secret, which is shown once. The token’s name, role and topics do not change.</p>
+            {props.token.overlap_ends_at == null ? null : (
+                <p class="notice">
+                    An old secret is still valid until <Time at={props.token.overlap_ends_at} />. A token keeps at most two old secrets.{' '}
+                    <b>If it has two already, one of them stops working at once.</b>
+                </p>
+            )}
             {props.token.expires_at == null ? null : (
                 <Field label="The token expires">
                     <select
@@ -219,7 +236,7 @@ function Rotate(props: { token: Token; onClose: () => void; onDone: () => void }
                         }}
                     >
                         {lives
-                            .filter(([value]) => value !== 0 || !expired)
+                            .filter(([value]) => value !== 0 || !needsExpiry)
                             .map(([value, words]) => (
                                 <option key={value} value={value}>
                                     {value === 0 ? 'as before' : words}
@@ -280,12 +297,12 @@ export function Tokens() {
     const [making, setMaking] = useState(false)
     const [rotating, setRotating] = useState<Token | undefined>()
     const [revoking, setRevoking] = useState<Token | undefined>()
-    const q = here.value.query.get('q')
-    // A page belongs to the search that it was turned in.
-    const [turned, setTurned] = useState<{ q: string | null; cursor: string | null }>()
-    const cursor = turned?.q === q ? turned.cursor : null
+    const { query } = here.value
+    const [q, cursor] = [query.get('q'), query.get('cursor')]
     const tokens = useResource<Page<Token>>('api/tokens', { q, cursor, limit })
     const next = tokens.data.value?.next_cursor ?? null
+    const renewing = tokens.data.value?.data.find((token) => token.name === query.get('renew') && endsSoon(token))
+    const renew = (name?: string): void => go(`tokens${queryText({ q, cursor, renew: name })}`, { replace: true })
     return (
         <>
             <div class="head">
@@ -362,6 +379,11 @@ export function Tokens() {
                                             {token.expires_at == null ? 'never' : <Time at={token.expires_at} />}
                                         </td>
                                         <td class="number">
+                                            {!endsSoon(token) ? null : (
+                                                <button type="button" class="plain" aria-label={`Renew ${token.name}`} onClick={() => renew(token.name)}>
+                                                    Renew…
+                                                </button>
+                                            )}{' '}
                                             <button
                                                 type="button"
                                                 class="plain"
@@ -392,12 +414,12 @@ export function Tokens() {
             </Loaded>
             <p class="actions">
                 {cursor === null ? null : (
-                    <button type="button" onClick={() => setTurned(undefined)}>
+                    <button type="button" onClick={() => go(`tokens${queryText({ q })}`)}>
                         From the start
                     </button>
                 )}
                 {next === null ? null : (
-                    <button type="button" onClick={() => setTurned({ q, cursor: next })}>
+                    <button type="button" onClick={() => go(`tokens${queryText({ q, cursor: next })}`)}>
                         Next {limit}
                     </button>
                 )}
@@ -416,9 +438,21 @@ export function Tokens() {
                     }}
                 />
             ) : null}
+            {renewing === undefined ? null : (
+                <Rotate
+                    token={renewing}
+                    renews
+                    onClose={() => renew()}
+                    onDone={() => {
+                        renew()
+                        void tokens.refresh()
+                    }}
+                />
+            )}
             {rotating === undefined ? null : (
                 <Rotate
                     token={rotating}
+                    renews={false}
                     onClose={() => {
                         setRotating(undefined)
                     }}
@@ -436,7 +470,8 @@ export function Tokens() {
                     }}
                     onDone={() => {
                         setRevoking(undefined)
-                        void tokens.refresh()
+                        // The focus returns to the row's button, and is lost with the row.
+                        void tokens.refresh().then(() => document.querySelector<HTMLElement>('main h1')?.focus({ preventScroll: true }))
                     }}
                 />
             )}

@@ -11,6 +11,8 @@ export function ActionDialog(props: {
     action: () => Promise<unknown>
     /** What the button says; null: there is nothing to do, and no button. */
     button: preact.ComponentChildren
+    /** What the other button says, if “Cancel” would be ambiguous. */
+    dismissal?: string
     /** It can't be undone. */
     grave?: boolean
     /** A word to type first, since a mistake would cost much. */
@@ -39,7 +41,7 @@ export function ActionDialog(props: {
                 {trouble}
                 <div class="actions">
                     <button type="button" onClick={props.onClose}>
-                        {props.button === null ? 'Close' : 'Cancel'}
+                        {props.button === null ? 'Close' : (props.dismissal ?? 'Cancel')}
                     </button>
                     <button
                         type="submit"

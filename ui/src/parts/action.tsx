@@ -120,6 +120,11 @@ async function copyText(text: string): Promise<void> {
     const open = document.querySelector('dialog[open]')
     ;(open ?? document.body).append(area)
     area.select()
+    // A textarea turns CR LF into LF.
+    area.addEventListener('copy', (event) => {
+        event.clipboardData?.setData('text/plain', text)
+        event.preventDefault()
+    })
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- see above
     const copied = document.execCommand('copy')
     area.remove()

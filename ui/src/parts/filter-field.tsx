@@ -1,4 +1,4 @@
-/* A field that filters a list as one types. Its text is kept in the address, under `name`. */
+/* A field that filters a list as one types. Its text is kept in the address, under `name`. A new text begins at the first page. */
 import { useEffect, useState } from 'preact/hooks'
 import { queryText } from '../api/request.ts'
 import { go, here } from '../state/route.ts'
@@ -17,7 +17,7 @@ export function FilterField(props: { name: string; label: string; placeholder: s
         const { path } = here.peek()
         const timer = setTimeout(() => {
             const now = here.peek()
-            if (now.path === path) go(path + queryText({ ...Object.fromEntries(now.query), [props.name]: typed.trim() }), { replace: true })
+            if (now.path === path) go(path + queryText({ ...Object.fromEntries(now.query), [props.name]: typed.trim(), cursor: null }), { replace: true })
         }, pauseMs)
         return () => clearTimeout(timer)
     }, [typed])

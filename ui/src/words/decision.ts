@@ -1,14 +1,15 @@
 /* Which deliveries of a message a search means, and which of them can be decided. */
 import type { Delivery, MessageListed } from '../api/schema.ts'
+import { session } from '../state/session.ts'
 import { count } from './number.ts'
 import { countedTerm, term } from './portal.ts'
 
 export type Decision = 'retry' | 'discard'
 type Listed = MessageListed['deliveries'][number]
 
-const decidable: Record<Decision, Delivery['state'][]> = {
-    retry: ['retrying', 'dead', 'ambiguous', 'discarded'],
-    discard: ['scheduled', 'pending', 'retrying', 'dead', 'ambiguous'],
+/** Returns whether the node lets the decision change a delivery in this state. */
+export function changes(decision: Decision, state: Delivery['state']): boolean {
+    return session.peek()?.decisions?.[decision].includes(state) === true
 }
 
 /** Returns whether the delivery fits what the search says about deliveries. */
@@ -28,12 +29,18 @@ export function isMeant(delivery: Listed, pairs: [string, string][]): boolean {
 
 /** Returns the deliveries that the search means and that the decision can change. */
 export function toDecide(deliveries: Listed[], pairs: [string, string][], decision: Decision): Listed[] {
-    return deliveries.filter((one) => isMeant(one, pairs) && decidable[decision].includes(one.state))
+    return deliveries.filter((one) => isMeant(one, pairs) && changes(decision, one.state))
 }
 
 /** Without publishers, only its time tells that a message waits. */
 export function isScheduled({ state, schedule_at: due }: Pick<MessageListed, 'state' | 'schedule_at'>, now: Date): boolean {
     return state === 'scheduled' || (state === 'stored' && Date.parse(due ?? '') > now.getTime())
+}
+
+/** Returns whether a discard for these publishers can take the message. A scheduled one is cancelled for all, or for none. */
+export function canBeDiscarded(message: MessageListed, publishers: number[], pairs: [string, string][]): boolean {
+    const meansUnlisted = message.deliveries_partial !== true || !pairs.some(([name]) => name === 'publisher')
+    return message.state !== 'scheduled' || (meansUnlisted && message.deliveries.every(({ publisher }) => publishers.includes(publisher)))
 }
 
 /** Counts the messages that the decision can change. A scheduled one can be cancelled even without a publisher. */

@@ -39,9 +39,10 @@ export function readCount(text: string): number | undefined {
 
 /** Reads a size with its unit: "10 MB". */
 export function readBytes(text: string): number | undefined {
-    const split = /^(\d+(?:\.\d+)?)\s*([kmgt]?)(i?)b?$/i.exec(text.trim())
-    if (split === null) return undefined
-    const power = ' kmgt'.indexOf((split[2] ?? '').toLowerCase() || ' ')
+    const split = /^(\d+(?:\.\d+)?)\s*(?:([kmgtp])(i?))?b?$/i.exec(text.trim())
+    // A byte has no fractions, and "1.000" may mean a thousand.
+    if (split === null || (split[2] === undefined && text.includes('.'))) return undefined
+    const power = ' kmgtp'.indexOf((split[2] ?? ' ').toLowerCase())
     return Math.round(Number(split[1]) * (split[3] === '' ? 1000 : 1024) ** power)
 }
 

@@ -100,21 +100,22 @@ type Times = Map<string, Date>
 
 const timed = new Set(['since', 'until', 'on', 'done-since', 'done-until'])
 
-/** Puts a day and the time after it together: since:yesterday 12:00. */
+/** The most words of a time, as in "Tue 15 Dec 2026 17:05", or of a duration. */
+const timeWordsMax = 8
+
+/** Puts the words of a time or duration together: since:yesterday 12:00, last:7 days. */
 function joinTimes(all: Token[], now: Date, zone: Zone): Token[] {
     const joined: Token[] = []
-    for (const token of all) {
-        const before = joined.at(-1)
-        const value = `${before?.value ?? ''} ${token.value}`
-        if (
-            before !== undefined &&
-            timed.has(before.name ?? '') &&
-            token.name === undefined &&
-            /^\d{1,2}:\d\d/.test(token.value) &&
-            readSpan(value, now, zone) !== undefined
-        ) {
-            joined[joined.length - 1] = { ...before, end: token.end, value }
-        } else joined.push(token)
+    for (let at = 0, first = all[0]; first !== undefined; first = all[++at]) {
+        const { name = '', value: start } = first
+        const valueOf = (words: Token[]): string => [start, ...words.map((one) => one.value)].join(' ')
+        const reads = (words: Token[]): boolean =>
+            words.every((one) => one.name === undefined && !one.quoted) &&
+            (name === 'last' ? readAgo(valueOf(words)) : readSpan(valueOf(words), now, zone)) !== undefined
+        const words = name === 'last' || timed.has(name) ? all.slice(at + 1, at + timeWordsMax) : []
+        while (words.length > 0 && !reads(words)) words.pop()
+        joined.push({ ...first, end: words.at(-1)?.end ?? first.end, value: valueOf(words) })
+        at += words.length
     }
     return joined
 }
@@ -244,6 +245,13 @@ const timeNames: Record<string, string> = {
     received_to: 'until',
     processed_from: 'done-since',
     processed_to: 'done-until',
+}
+
+const otherParameters = new Set(['publisher', 'state', 'q', 'event_type', 'origin_id', 'order', 'consistency'])
+
+/** Leaves out what others have added to a shared URL, such as utm_source. */
+export function ownParameters(query: Iterable<[string, string]>): [string, string][] {
+    return [...query].filter(([name]) => plain.has(name) || otherParameters.has(name) || Object.hasOwn(timeNames, name) || /^(attr|field)\./.test(name))
 }
 
 /** Writes parameters as they would be typed. */

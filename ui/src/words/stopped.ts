@@ -12,12 +12,16 @@ export function inFlight(sent = 0): string {
 export function scheduledLeft(left = 0): string {
     if (left === 0) return ''
     const them = left === 1 ? 'it' : 'them'
-    return `${countedTerm(left, 'scheduled message')} will still be sent, because ${term('other publishers')} get ${them} too. To cancel ${them} for all, tick and discard ${them}.`
+    return `${countedTerm(left, 'scheduled message')} will still be sent, because ${term('other publishers')} get ${them} too. To cancel ${them} for all, search for state:scheduled alone, and tick and discard ${them} for every ${term('target')}.`
+}
+
+export function sentNow(cancelled: number): string {
+    return `${countedTerm(cancelled, 'message')} ${cancelled === 1 ? 'was' : 'were'} scheduled for later, and cancelled. ${cancelled === 1 ? 'It' : 'They'} will be sent now, not at the scheduled time.`
 }
 
 export function scheduledTaken(taken = 0): string {
     if (taken === 0) return ''
-    return `${count(taken)} of them ${taken === 1 ? 'is' : 'are'} scheduled, and will be cancelled. A replay does not send cancelled ${term('messages')}.`
+    return `${count(taken)} of them ${taken === 1 ? 'is' : 'are'} scheduled, and will be cancelled. That cannot be undone: they can then only be sent at once, and not by a replay.`
 }
 
 export function heldByOthers(held: Replay['held']): string {

@@ -3,7 +3,15 @@ import { day, moment, type Zone } from './duration.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const dayMs = 86_400_000
-const spans: Record<string, number> = { s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: dayMs }
+const months = ['january', 'february', 'march', 'april', 'may', 'june', 'july', 'august', 'september', 'october', 'november', 'december']
+/** M is none of them, because it may mean months. */
+const spans: [RegExp, number][] = [
+    [/^ms$/, 1],
+    [/^(s|secs?|seconds?)$/, 1000],
+    [/^(m|mins?|minutes?)$/, 60_000],
+    [/^([hH]|hours?)$/, 3_600_000],
+    [/^([dD]|days?)$/, dayMs],
+]
 
 /** A span of time: its first moment, and the first one after it. */
 export interface Span {
@@ -42,8 +50,15 @@ function readDay(text: string, now: Date, zone: Zone): Date | undefined {
         return addDays(today, -((weekday - wanted + 7) % 7 || 7), zone)
     }
     const numbers = /^(\d{4})-(\d{1,2})-(\d{1,2})$/.exec(text)
-    if (numbers === null) return undefined
-    const [year, month, day] = [Number(numbers[1]), Number(numbers[2]), Number(numbers[3])]
+    if (numbers !== null) return dayOf(Number(numbers[1]), Number(numbers[2]), Number(numbers[3]), zone)
+    // As the page writes it: "tue 15 dec" in this year, or "3 mar 2025".
+    const [, name, day = '', month = '', year] = /^(?:([a-z]+),? )?(\d{1,2}) ([a-z]{3,})(?: (\d{4}))?$/.exec(text) ?? []
+    const thisYear = zone.utc ? now.getUTCFullYear() : now.getFullYear()
+    const read = dayOf(Number(year ?? thisYear), months.findIndex((one) => one.startsWith(month)) + 1, Number(day), zone)
+    return name === undefined || weekdayOf(name) === (zone.utc ? read?.getUTCDay() : read?.getDay()) ? read : undefined
+}
+
+function dayOf(year: number, month: number, day: number, zone: Zone): Date | undefined {
     const read = zone.utc
         ? new Date(Date.UTC(year, month - 1, day))
         : new Date(year, month - 1, day)
@@ -55,13 +70,14 @@ function readDay(text: string, now: Date, zone: Zone): Date | undefined {
 }
 
 /** Reads a span: "tuesday", "17:05", "2026-12-15", "yesterday 17:05",
- * "2026-12-15T17:05:58.171Z". A time alone is today's, or yesterday's if it is
+ * "Tue 15 Dec 17:05:58", "2026-12-15T17:05:58.171Z". A time alone is today's, or yesterday's if it is
  * still to come today. */
 export function readSpan(text: string, now: Date, zone: Zone): Span | undefined {
     const typed = text.trim()
-    if (/T.*(Z|[+-]\d\d:?\d\d)$/i.test(typed)) {
+    const exact = /^(\d{4}-\d\d-\d\d)[T ](?!24)\d\d:[\d:.]+(Z|[+-]\d\d:?\d\d)$/i.exec(typed)
+    if (exact !== null) {
         const at = new Date(typed)
-        return Number.isNaN(at.getTime())
+        return Number.isNaN(at.getTime()) || readDay(exact[1] ?? '', now, { utc: true }) === undefined
             ? undefined
             : { from: at, to: new Date(at.getTime() + 1) }
     }
@@ -95,7 +111,8 @@ export function readNext(text: string, now: Date, zone: Zone): Date | undefined 
     const last = readSpan(text, now, zone)?.from
     if (last === undefined || last > now) return last
     const [first = ''] = text.trim().toLowerCase().split(/\s/)
-    const days = first.includes(':') && !first.includes('-') ? 1 : weekdayOf(first) >= 0 ? 7 : 0
+    const hasDate = /\d [a-z]{3}/i.test(text)
+    const days = first.includes(':') && !first.includes('-') ? 1 : weekdayOf(first) >= 0 && !hasDate ? 7 : 0
     // A weekday's last time was a week ago, so today's may have passed too.
     return [1, 2].map((turns) => addDays(last, turns * days, zone)).find((next) => next > now)
 }
@@ -117,11 +134,14 @@ export function reversal(from: Date | undefined, to: Date | undefined, now: Date
     return `The range would begin ${understood(from, now, zone)}, but end ${understood(to, now, zone)}.`
 }
 
-/** Reads how long ago: "2h", "30min", "3 d". */
+/** Reads a duration, also as the page writes it: "30min", "7 days", "2 h 14 min", "0.8 s". */
 export function readAgo(text: string): number | undefined {
-    const split = /^(\d+)\s*([a-z]+)$/i.exec(text.trim())
-    const unit = spans[(split?.[2] ?? '').toLowerCase()]
-    const ms = Number(split?.[1]) * (unit ?? NaN)
+    // "1.000" may mean a thousand.
+    const part = /(\d+(?:\.\d\d?)?)\s*([a-z]+)\s*/giy
+    const parts = [...text.trim().matchAll(part)]
+    if (parts.length === 0 || parts.map(([whole]) => whole).join('') !== text.trim()) return undefined
+    const amounts = parts.map(([, amount, unit = '']) => Number(amount) * (spans.find(([names]) => names.test(unit))?.[1] ?? NaN))
+    const ms = Math.round(amounts.reduce((sum, one) => sum + one))
     // More would lead to a date that cannot be written.
     return ms <= 1000 * 365 * 86_400_000 ? ms : undefined
 }

@@ -287,6 +287,7 @@ test('a scheduled message is cancelled on its page, also without publishers', as
     for (const topic of ['reminders', 'unheard']) {
         const { id } = await cluster.api('POST', '/api/messages', { topic, payload: 1, schedule_at: '2099-01-01' })
         const page = await visit(t, `messages/${id}`, { as: 'operate' })
+        await press(page, 'Cancel message…')
         await press(page, 'Cancel message')
         await says(page, /Cancelled/)
         assert.equal(await page.getByRole('button', { name: /^(Erase|Cancel)/ }).count(), 0)

@@ -37,7 +37,7 @@ test('a test opens with the sample, and is filled on request from the newest mes
     const payload = field(page, 'Payload')
     await press(page, 'Test…')
     await settled(page)
-    assert.equal(await payload.inputValue(), '{"test":true}')
+    assert.equal(await payload.inputValue(), '{"type":"paid","test":true}')
     await press(page, 'Fill in the newest message')
     await says(page, /This is a copy of message/)
     assert.equal(await payload.inputValue(), `{\n  "n": ${digits},\n  "a": []\n}`)
@@ -48,7 +48,7 @@ test('a test opens with the sample, and is filled on request from the newest mes
     await press(page, 'Use the sample')
     await press(page, 'Send test')
     await until('both have arrived', () => got().length === 2)
-    assert.deepEqual(got().map(({ body }) => body), [`{"n":${digits},"a":[]}`, '{"test":true}'])
+    assert.deepEqual(got().map(({ body }) => body), [`{"n":${digits},"a":[]}`, '{"type":"paid","test":true}'])
 })
 
 test('a test opens filled if a template needs values, and shows that it is loading', async (t) => {
