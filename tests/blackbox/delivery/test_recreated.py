@@ -2,6 +2,7 @@
 
 import pytest
 
+from receiver import Reply
 from steps.metrics import scrape
 from steps.upgrade import wait_level
 
@@ -18,11 +19,12 @@ def test_only_messages_from_before_the_deletion_are_flagged(node, receiver, rest
         node.wait_backlog(identity)
         requests = [each for each in receiver.requests[before:] if each.path.endswith(path)]
         assert {each.message_id for each in requests} == {each["id"] for each in node.messages()}
-        assert all(each.marked for each in requests if each.message_id in repeated)
-        # A stall of the machine can leave an attempt's outcome unknown, which is counted.
-        unknown = sum(n for name, n in scrape(node).items() if "maybe_duplicate_total" in name)
-        assert sum(each.marked for each in requests if each.message_id not in repeated) <= unknown
+        # Later attempts may be flagged for an unknown outcome.
+        flags = [(each.message_id, each.marked) for each in requests if each.attempt == 1]
+        assert flags and flags == [(number, number in repeated) for number, _ in flags]
 
+    # A request on a kept connection that breaks would be flagged within its first attempt.
+    receiver.behaviour = lambda _: Reply(headers={"connection": "close"})
     wait_level(node)
     node.topic()
     first, neighbour = create("/a"), create("/b")
@@ -37,3 +39,5 @@ def test_only_messages_from_before_the_deletion_are_flagged(node, receiver, rest
     expect_flags(again, "/a", [1, 2])
     expect_flags(neighbour, "/b", [])
     expect_flags(elsewhere, "/c", [])
+    counted = [n for name, n in scrape(node).items() if "publisher_maybe_duplicate_total" in name]
+    assert sum(counted) >= 2
