@@ -93,7 +93,7 @@ function mayUse({ operation }: Route): boolean {
 
 function One(props: { of: Description; route: Route }) {
     const { of, route } = props
-    const id = route.operation.operationId ?? ''
+    const id = route.operation.operationId
     const isLinked = here.value.query.get('route') === id
     const [open, setOpen] = useState(isLinked)
     const element = useRef<HTMLDetailsElement>(null)
