@@ -4,7 +4,7 @@
 
 #include "base/public_id.h"
 #include "storage/model/command.h"
-#include "storage/model/original.h"
+#include "storage/model/envelope.h"
 #include "storage/model/provenance.h"
 
 enum { PREVIEW_BYTES = 256 };
@@ -41,7 +41,7 @@ static void write_delivery(struct json_writer *json, const struct message_view *
     if (delivery->publisher_target.length > 0)
         json_member_text(json, "publisher_target", delivery->publisher_target);
     json_member_string(json, "type", publisher_type_text(delivery->type));
-    json_member_string(json, "state", delivery_state_text(delivery->state));
+    json_member_string(json, "state", delivery_state_text(delivery_shown_state(delivery)));
     json_member_u64(json, "attempts", delivery->attempts);
     json_member_time(json, "processed_at", delivery->processed_ms);
     json_member_time(json, "next_attempt_at",
@@ -69,8 +69,8 @@ static const char *state_of(const struct message_view *view)
         return view->message.cancelled ? delivery_state_text(DELIVERY_DISCARDED) : "stored";
     enum delivery_state least = view->deliveries[0].state;
     for (uint32_t i = 1; i < view->delivery_count; i++)
-        if (view->deliveries[i].state < least)
-            least = view->deliveries[i].state;
+        if (delivery_shown_state(&view->deliveries[i]) < least)
+            least = delivery_shown_state(&view->deliveries[i]);
     return delivery_state_text(least);
 }
 

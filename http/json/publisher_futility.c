@@ -103,13 +103,13 @@ static void refuse_unordered_deletions(const struct publisher_options *options,
                                        const struct publisher_options *stored,
                                        struct problem *problem)
 {
-    if (options->delete_when.length == 0 || options->ordering != ORDERING_NONE)
+    if (options->delete_when.length == 0 || ordering_in_store(options->ordering) != ORDERING_NONE)
         return;
     if (!slice_equal(options->delete_when, stored->delete_when))
         problem_field(problem, "delete_when",
                       "needs the ordering key or strict, or an update could arrive after its "
                       "deletion");
-    else if (stored->ordering != ORDERING_NONE)
+    else if (ordering_in_store(stored->ordering) != ORDERING_NONE)
         problem_field(problem, "ordering",
                       "must be key or strict while there is delete_when, or an update could arrive "
                       "after its deletion");

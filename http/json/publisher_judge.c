@@ -4,7 +4,22 @@
 #include "http/json/publisher_options.h"
 #include "http/rules/limited.h"
 #include "http/rules/publisher_secrets.h"
+#include "storage/model/document.h"
 #include "storage/model/target_mask.h"
+
+/* The order by URL comes and goes with the method and the placeholder, unless the change names an
+ * ordering. So a publisher that has had both without that order stays without it. */
+static enum ordering ordering_after(const struct publisher_options *stored,
+                                    const struct publisher_options *options,
+                                    const struct backend_publisher_change *change)
+{
+    enum ordering usual = document_default_ordering(options);
+    if (option_is_in(change->given, publisher_option_find("ordering")))
+        return change->resets_ordering && usual == ORDERING_URL ? usual : options->ordering;
+    bool follows = stored->ordering == document_default_ordering(stored) ||
+                   (stored->ordering == ORDERING_URL && !document_has_url(options));
+    return follows ? usual : stored->ordering;
+}
 
 struct publisher_options publisher_merge(const struct publisher_options *stored,
                                          const struct backend_publisher_change *change)
@@ -13,6 +28,7 @@ struct publisher_options publisher_merge(const struct publisher_options *stored,
     options_merge(&publisher_option_table, &options, &change->options, change->given);
     options.target_is_secret |= options.type == PUBLISHER_HTTP && change->leaves_secrecy_open &&
                                 target_is_credential(options.target);
+    options.ordering = ordering_after(stored, &options, change);
     /* The wide default does not outlast an option that makes it harmful. */
     options.has_wide_default &=
         !option_is_in(change->given, publisher_option_find("max_in_flight"));

@@ -14,9 +14,11 @@ new_seeds_of_the_law_of_replays() {
 }
 
 new_seeds_of_the_law_of_mirrors() {
-    build release delivery_test_latest_law &&
+    build release delivery_test_latest_law delivery_test_url_law &&
         POSTOFFICE_SEED=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
-            build-release/tests/delivery_test_latest_law
+            build-release/tests/delivery_test_latest_law &&
+        POSTOFFICE_SEED=$POSTOFFICE_SEED-$((POSTOFFICE_SEED + 499)) \
+            build-release/tests/delivery_test_url_law
 }
 
 fixed_seeds_of_the_laws() {

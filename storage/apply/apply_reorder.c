@@ -34,9 +34,9 @@ void reorder_begin(struct store *store, struct publisher_state *publisher,
     bool is_stricter =
         old->ordering != new->ordering || (publisher_mirrors(new) && !publisher_mirrors(old));
     bool may_exclude = new->collapse_seconds != 0 && !slice_equal(old->filter, new->filter);
-    bool begins = new->ordering != ORDERING_NONE && !publisher->is_link &&
+    bool begins = ordering_in_store(new->ordering) != ORDERING_NONE && !publisher->is_link &&
                   ((is_stricter && has_unordered(progress)) || may_exclude);
-    bool ends = new->ordering == ORDERING_NONE && progress->reorder_from != 0;
+    bool ends = ordering_in_store(new->ordering) == ORDERING_NONE && progress->reorder_from != 0;
     if (store->level < FEATURE_LEVEL_REORDER || (!begins && !ends))
         return;
     progress->reorder_from = begins ? progress->start : 0;
@@ -145,6 +145,8 @@ static int wait_again(struct step *step, uint64_t position, uint64_t key, struct
                                .due_ms = step->store->proposed_ms};
     step->progress->filtered--;
     step->progress->retrying++;
+    row.is_unsent = step->store->level >= FEATURE_LEVEL_UNSENT && !row.doubt;
+    progress_count_unsent(step->progress, &row);
     return put_ordered(step, position, key, &row, error);
 }
 

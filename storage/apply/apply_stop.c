@@ -273,7 +273,8 @@ static int stop_opened_by(struct store *store, struct publisher_state *publisher
     uint64_t matched = job.matched;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct open_position *open = progress_find_open(&publisher->progress, positions[i]);
-        if (open != NULL && replay_wants_at(&job, open->position, state))
+        if (open != NULL &&
+            replay_wants_at(&job, open->position, open_is_untried(open) ? DELIVERY_PENDING : state))
             rc = stop_if_selected(&selection, open, error);
     }
     filter_unref(selection.filter);

@@ -81,7 +81,7 @@ static bool state_at(struct store *store, struct publisher_state *publisher, uin
     }
     *ret_rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
     if (*ret_rc == 0) {
-        *ret_state = row.state;
+        *ret_state = row.is_unsent ? DELIVERY_PENDING : row.state;
         return true;
     }
     if (*ret_rc != ERR_NOT_FOUND) {

@@ -62,10 +62,3 @@ struct slice original_body(const struct message *message, struct encoder *made)
         return message->payload;
     return encoder_slice(made);
 }
-
-const char *payload_encoding_text(enum payload_encoding encoding)
-{
-    static const char *const texts[] = {
-        [ENCODING_JSON] = "json", [ENCODING_TEXT] = "text", [ENCODING_BASE64] = "base64"};
-    return texts[encoding];
-}

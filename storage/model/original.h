@@ -29,7 +29,4 @@ uint32_t original_keep_query(struct encoder *attributes, struct slice query);
 /* Appends the query that a message was posted with. */
 void original_query(const struct message *message, struct encoder *out);
 
-/* Returns the name of the encoding in the API; NULL for ENCODING_NONE. */
-const char *payload_encoding_text(enum payload_encoding encoding);
-
 #endif

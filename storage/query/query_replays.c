@@ -101,9 +101,9 @@ int query_replay_needs(struct view *view, struct arena *arena, struct replay_nee
 
 /* ---- Lists ---- */
 
-/* Finds the name of a publisher's topic; it is empty if the publisher was deleted. */
-static int topic_of(struct view *view, uint32_t publisher_id, struct arena *arena,
-                    struct slice *ret_name, struct error *error)
+/* Adds what the list needs of the publisher. The topic's name stays empty if that was deleted. */
+static int add_publisher(struct view *view, uint32_t publisher_id, struct arena *arena,
+                         struct replay_view *added, struct error *error)
 {
     struct publisher publisher;
     struct topic topic;
@@ -111,7 +111,8 @@ static int topic_of(struct view *view, uint32_t publisher_id, struct arena *aren
     int rc = view_publisher(view, publisher_id, &scratch, &publisher, error);
     if (rc == 0)
         rc = view_topic(view, publisher.topic_id, &scratch, &topic, error);
-    *ret_name = rc == 0 ? arena_copy(arena, topic.options.name) : slice_of(NULL, 0);
+    added->topic = rc == 0 ? arena_copy(arena, topic.options.name) : slice_of(NULL, 0);
+    added->is_mirrors = rc == 0 && publisher_mirrors(&publisher.options);
     arena_close(&scratch);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -150,7 +151,7 @@ static int page_add(struct view *view, const struct replay_query *query, struct 
     if ((query->publisher_id != 0 && replay->publisher_id != query->publisher_id) ||
         (query->states != 0 && (query->states >> replay->state & 1u) == 0))
         return 0;
-    int rc = topic_of(view, replay->publisher_id, arena, &added->topic, error);
+    int rc = add_publisher(view, replay->publisher_id, arena, added, error);
     if (rc != 0 || (query->reach.length > 0 && !text_list_has(query->reach, added->topic)))
         return rc;
     rc = count_stopped(view, added, error);

@@ -135,7 +135,9 @@ static int add_states(struct search *search, uint32_t states, struct error *erro
         for (uint32_t state = 0; rc == 0 && state <= DELIVERY_FILTERED; state++) {
             struct key prefix = key_of_u32(publisher->id);
             key_u8(&prefix, (uint8_t)state);
-            if ((states >> state & 1u) != 0)
+            bool has_pending = state == DELIVERY_RETRYING && publisher->progress.unsent > 0 &&
+                               (search->query->states >> DELIVERY_PENDING & 1u) != 0;
+            if (has_pending || (states >> state & 1u) != 0)
                 rc = search_add(search, STREAM_NUMBERS, DATABASE_DELIVERY_STATE, prefix, 0,
                                 UINT64_MAX, error);
         }

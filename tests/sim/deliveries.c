@@ -27,7 +27,8 @@ static struct publisher_options mistake(const struct publisher_options *options)
 {
     struct publisher_options mistaken = *options;
     if ((mutant_now == MUTANT_STRICT_IGNORED && options->ordering == ORDERING_STRICT) ||
-        (mutant_now == MUTANT_KEY_IGNORED && options->ordering == ORDERING_KEY))
+        (mutant_now == MUTANT_KEY_IGNORED && options->ordering == ORDERING_KEY) ||
+        (mutant_now == MUTANT_URL_IGNORED && options->ordering == ORDERING_URL))
         mistaken.ordering = ORDERING_NONE;
     if (mutant_now == MUTANT_AMBIGUOUS_RESENT)
         mistaken.guarantee = AT_LEAST_ONCE;

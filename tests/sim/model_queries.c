@@ -57,6 +57,8 @@ struct model_shown model_shown(const struct model *model, uint32_t publisher_id,
                                 .state = states[cell->status]};
     if (shown.is_open && cell->attempts > 1)
         shown.state = DELIVERY_RETRYING;
+    if (naive_is_unsent(cell))
+        shown.state = DELIVERY_PENDING;
     if (cell->stopped_ms != 0)
         shown.state = DELIVERY_DISCARDED;
     return shown;

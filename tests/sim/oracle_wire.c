@@ -175,6 +175,24 @@ static void check_filter(struct node *node, uint32_t id, uint64_t position)
                        (unsigned long)position);
 }
 
+/* No request begins while an earlier message of its URL is unsettled, unless a user has sent that one
+ * again. A request that is repeated at once has begun before. */
+static void check_url(struct node *node, uint32_t id, const struct delivery_send *send)
+{
+    const struct ledger *ledger = node->world->ledger;
+    uint64_t position = send->shared->position;
+    if (!ledger_options(&ledger->publishers[id], catalog_applied_index(node->catalog))->by_url ||
+        send->fresh)
+        return;
+    for (uint64_t p = 1; p < position; p++) {
+        enum model_state state = ledger_delivery(ledger, id, p).state;
+        if ((state == MODEL_OPEN || state == MODEL_WAITING) && !ledger->tracks[id][p].asked &&
+            ledger_message(ledger, p)->kind == ledger_message(ledger, position)->kind)
+            oracle_violate(node->world, "publisher %u: position %lu overtakes %lu at its URL", id,
+                           (unsigned long)position, (unsigned long)p);
+    }
+}
+
 void oracle_sends(struct node *node, const struct delivery_send *send)
 {
     struct world *world = node->world;
@@ -189,8 +207,10 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
     oracle_stop_sends(node, send);
     if (ledger->erased_index[position] != 0)
         return; /* The node has yet to apply the erasure. */
-    if (publisher->exists)
+    if (publisher->exists) {
         check_filter(node, id, position);
+        check_url(node, id, send);
+    }
     if (publisher->exists && !track->open)
         oracle_violate(world, "publisher %u: position %lu is sent and not open", id,
                        (unsigned long)position);

@@ -96,6 +96,7 @@ struct sim_options {
     X(arrived_stopped, "of these that ended as delivered")                                         \
     X(unstopped, "of these whose stop was undone")                                                 \
     X(attempts, "messages sent to receivers")                                                      \
+    X(deferred, "messages that went back to wait for their URLs")                                  \
     X(batched, "messages that followed another in its request")                                    \
     X(split, "batches that were rejected")                                                         \
     X(fetched, "requests that polls have fetched")                                                 \

@@ -231,8 +231,8 @@ export class Cluster {
         const text = await answer.text()
         if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${text}`)
         const read = text === '' ? undefined : JSON.parse(text)
-        // Tests create tokens before their topics, which earns a warning.
-        if (path === '/api/tokens') delete read.warnings
+        // Tests create tokens before their topics, and publishers that delete. Both earn a warning.
+        if (path === '/api/tokens' || body?.delete_when !== undefined) delete read.warnings
         // One object comes alone in its `data`; lists have more beside it.
         const alone = Object.keys(read ?? {}).length === 1 && !Array.isArray(read.data)
         return alone ? (read.data ?? read) : read

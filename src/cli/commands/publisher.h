@@ -28,6 +28,8 @@ void publisher_show_preview(const struct invocation *invocation, const json_t *d
 void message_show_request(const struct invocation *invocation, const json_t *data);
 /* Returns whether max_in_flight has its default, which depends on the other options. */
 bool publisher_has_default_in_flight(const json_t *publisher);
+/* Returns whether the publisher has no order, although a new one like it would have that by URL. */
+bool publisher_lacks_url_order(const json_t *publisher);
 /* Returns a new object with the options that differ from their defaults, without the target. */
 json_t *publisher_changed_options(const json_t *publisher);
 

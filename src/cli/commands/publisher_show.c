@@ -1,9 +1,11 @@
 /* Prints a publisher for a person: in groups, and without what is empty or a default. */
 #include "http/json/request_body.h"
 #include "publisher.h"
+#include "src/cli/args/suggestion.h"
 #include "src/cli/client/publisher_label.h"
 #include "src/cli/term/grid.h"
 #include "src/cli/term/terminal.h"
+#include "storage/model/document.h"
 #include "storage/model/options.h"
 
 #include <stdio.h>
@@ -46,6 +48,15 @@ bool publisher_has_default_in_flight(const json_t *publisher)
     free(text);
     arena_close(&arena);
     return is_same;
+}
+
+bool publisher_lacks_url_order(const json_t *publisher)
+{
+    struct publisher_options options = {
+        .method = strcmp(json_text_of(publisher, "method"), "POST") == 0 ? HTTP_POST : HTTP_PUT,
+        .path_template = slice_text(json_text_of(publisher, "path_template"))};
+    return document_default_ordering(&options) == ORDERING_URL &&
+           strcmp(json_text_of(publisher, "ordering"), "none") == 0;
 }
 
 json_t *publisher_changed_options(const json_t *publisher)
@@ -133,4 +144,9 @@ void publisher_show(const struct invocation *invocation, const json_t *data)
         print_groups(data);
     else
         details_print(data, NULL);
+    if (terminal_is_output() && publisher_lacks_url_order(data))
+        suggest(stderr,
+                "\nA retry can overwrite a later message with the same URL. If each URL names one "
+                "document, run `postoffice publisher change %lld --ordering url'\n",
+                json_count_of(data, "id"));
 }

@@ -222,3 +222,23 @@ def test_a_narrowed_filter_sends_the_latest_wanted_message(node, receiver, docum
     assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
     node.wait_backlog(1)
     assert documents.versions == {"a": 2}
+
+
+def test_a_replay_that_has_stopped_halfway_is_shown_until_it_is_repeated(node, receiver, documents):
+    def shown():
+        problems = node.get("/api/troubles").json()["data"]
+        return [each for each in problems if each["kind"] == "outdated"]
+
+    node.publisher(receiver.url, **MIRRORS)
+    node.publish_keyed(1, "a"), node.publish_keyed(2, "a")
+    node.wait_backlog(1)
+    documents.failing = {2: 500}
+    started = replay(node).json()["data"]
+    wait_until(lambda: len(receiver.arrived()) >= 4, "the later message fails")
+    assert "stopped halfway" in run_at(node, "replay", "cancel", str(started["id"])).stderr
+    node.wait_backlog(1)
+    assert documents.versions == {"a": 1}
+    (problem,) = wait_until(shown, "the problem is shown")
+    documents.failing = {}
+    good(run_at(node, *problem["command"].split()[1:]))
+    wait_until(lambda: documents.versions == {"a": 2} and not shown(), "the command repairs it")

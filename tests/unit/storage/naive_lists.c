@@ -15,6 +15,8 @@ static enum delivery_state state_of(const struct naive_cell *cell, enum naive_st
         [NAIVE_FILTERED] = DELIVERY_FILTERED,   [NAIVE_PARKED] = DELIVERY_PENDING,
         [NAIVE_DISCARDED] = DELIVERY_DISCARDED,
     };
+    if (naive_is_unsent(cell))
+        return DELIVERY_PENDING;
     return cell->status == NAIVE_OPEN && cell->attempts > 1 ? DELIVERY_RETRYING : states[shown];
 }
 
@@ -206,6 +208,8 @@ static enum explain_reason waiting_reason(const struct naive *naive, uint32_t id
     if (publisher->held_from != 0 &&
         (cell->status != NAIVE_WAITING || (cell->ordered && position >= publisher->held_from)))
         return REASON_WAITING_FOR_ORDER;
+    if (cell->status == NAIVE_WAITING && cell->is_deferred)
+        return REASON_WAITING_FOR_URL;
     return cell->status == NAIVE_WAITING && cell->due_ms > now_ms ? REASON_BACKING_OFF
                                                                   : REASON_QUEUED;
 }

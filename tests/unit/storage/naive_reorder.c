@@ -53,6 +53,7 @@ static bool revive(struct naive *naive, uint32_t id, uint64_t position, uint64_t
         *cell = (struct naive_cell){.status = NAIVE_WAITING,
                                     .doubt = publisher->guarantee != AT_MOST_ONCE,
                                     .lifted = cell->lifted,
+                                    .went_back = naive->has_level_15,
                                     .tries = cell->tries,
                                     .due_ms = naive->proposed_ms,
                                     .since_ms = naive->clock_ms};

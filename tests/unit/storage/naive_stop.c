@@ -141,9 +141,12 @@ void naive_opened(struct naive *naive, uint32_t publisher_id, const uint64_t *po
         struct replay *job = &naive->replays[id];
         if (job->publisher_id != publisher_id || !is_running_discard(job))
             continue;
-        for (uint32_t i = 0; i < count; i++)
-            if (naive_discard_wants(job, positions[i], state))
+        for (uint32_t i = 0; i < count; i++) {
+            const struct naive_cell *cell = &naive->publishers[publisher_id].cells[positions[i]];
+            bool is_untried = naive_is_first_attempt(cell) && !cell->doubt;
+            if (naive_discard_wants(job, positions[i], is_untried ? DELIVERY_PENDING : state))
                 mark(naive, job, positions[i], false);
+        }
     }
 }
 

@@ -1,12 +1,12 @@
 /* How far a replay is, and the button that cancels it. */
 import { useEffect, useRef } from 'preact/hooks'
-import { ask, queryText } from '../api/request.ts'
+import { queryText } from '../api/request.ts'
 import type { Replay } from '../api/schema.ts'
-import { ActionButton } from '../parts/action.tsx'
-import { refreshAll, refreshed } from '../state/resource.ts'
+import { refreshAll } from '../state/resource.ts'
 import { count } from '../words/number.ts'
 import { countedTerm, term } from '../words/portal.ts'
 import { inFlight, scheduledLeft } from '../words/stopped.ts'
+import { CancelReplay } from './cancel-replay.tsx'
 
 /** Counts the messages that were discarded before their turn: they are done without a result. */
 function putBack({ done, delivered, dead, ambiguous, discarded }: Replay): number {
@@ -64,6 +64,9 @@ function Notes(props: { replay: Replay }) {
     return (
         <>
             {unstopped === '' ? null : <small class="why hold">{unstopped}</small>}
+            {props.replay.stopped_halfway === true ? (
+                <small class="why hold">{term('It has stopped halfway, so the receiver may have old messages until the replay is repeated.')}</small>
+            ) : null}
             {props.replay.waits_for_space === true ? <small class="why hold">Waiting for space in the store.</small> : null}
             {missed === 0 ? null : (
                 <small class="why hold">Missed up to {countedTerm(missed, 'message')}, removed by retention or a quota.</small>
@@ -117,16 +120,7 @@ export function Running({ replay, onClose }: { replay: Replay; onClose: () => vo
                 </p>
             )}
             <div class="actions">
-                {replay.state === 'running' ? (
-                    <ActionButton
-                        action={async () => {
-                            await ask(`api/replays/${replay.id}`, { method: 'DELETE' })
-                            await refreshed('api/replays')
-                        }}
-                    >
-                        Cancel {sends ? 'replay' : 'discard'}
-                    </ActionButton>
-                ) : null}
+                {replay.state === 'running' ? <CancelReplay replay={replay} /> : null}
                 <button type="button" ref={last} class="main" onClick={onClose}>
                     {replay.state === 'running' ? 'Continue in the background' : 'Close'}
                 </button>

@@ -1787,10 +1787,10 @@ export interface components {
             /** @description true: the target's path and query are a credential, so responses mask them. Default: true, with a warning, if the URL has a long random part or a parameter such as `token`, or is a webhook of Slack, Discord or Teams. */
             target_is_secret?: boolean | null;
             /**
-             * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
+             * @description `key` delivers the messages of each ordering key one after the other, `url` those of each URL, and `strict` all messages. A failing message then blocks those behind it. Default: url with PUT or PATCH and a placeholder in path_template, and otherwise none.
              * @enum {string|null}
              */
-            ordering?: "none" | "key" | "strict" | "" | null;
+            ordering?: "none" | "key" | "strict" | "url" | "" | null;
             /**
              * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
              * @enum {string|null}
@@ -1910,10 +1910,10 @@ export interface components {
             /** @description true: the target's path and query are a credential, so responses mask them. Default: true, with a warning, if the URL has a long random part or a parameter such as `token`, or is a webhook of Slack, Discord or Teams. */
             target_is_secret?: boolean | null;
             /**
-             * @description `key` delivers the messages of each ordering key one after the other, and `strict` does so for all messages. A failing message then blocks those behind it. Default: none.
+             * @description `key` delivers the messages of each ordering key one after the other, `url` those of each URL, and `strict` all messages. A failing message then blocks those behind it. Default: url with PUT or PATCH and a placeholder in path_template, and otherwise none.
              * @enum {string|null}
              */
-            ordering?: "none" | "key" | "strict" | "" | null;
+            ordering?: "none" | "key" | "strict" | "url" | "" | null;
             /**
              * @description With ordered delivery, what happens when a message reaches `max_attempts` or is ambiguous. `dead_letter` continues with the next message. `block` keeps retrying, or waits for your decision. Default: dead_letter.
              * @enum {string|null}
@@ -2136,7 +2136,7 @@ export interface components {
             /** @enum {string} */
             of_customer: "no" | "unsigned" | "confined" | "yes";
             /** @enum {string} */
-            ordering: "none" | "key" | "strict";
+            ordering: "none" | "key" | "strict" | "url";
             /** @enum {string} */
             on_poison: "dead_letter" | "block";
             /** @enum {string} */
@@ -2687,7 +2687,7 @@ export interface components {
          * @description The kind of problem.
          * @enum {string}
          */
-        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "token_expired" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "lines_refused" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "token_expiring" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
+        TroubleKind: "no_leader" | "disk_full" | "not_writable" | "keys_full" | "token_expired" | "dropped" | "topic_full" | "site_silent" | "publisher_stuck" | "inbox_refuses" | "lines_refused" | "member_down" | "member_faulty" | "member_behind" | "clock_ahead" | "disk_low" | "keys_low" | "token_expiring" | "topic_nearly_full" | "recovery_fails" | "site_loss" | "definitions" | "reload_failed" | "secrets" | "publisher_paused" | "publisher_late" | "outdated" | "ambiguous" | "dead_letters" | "dead_letters_expired" | "publisher_disabled" | "catching_up" | "no_publisher" | "scheduled";
         /**
          * @description error: messages do not get in or out, or are lost. warning: some are late, or worse may follow. info: they wait as intended.
          * @enum {string}
@@ -2893,7 +2893,7 @@ export interface components {
              * @description The first reason that applies.
              * @enum {string}
              */
-            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now" | "superseded";
+            reason: "queued" | "in_flight" | "delivered" | "filtered" | "waiting_for_order" | "waiting_for_key" | "waiting_for_url" | "rate_limited" | "retry_after" | "backing_off" | "circuit_open" | "paused" | "absent" | "scheduled" | "dead" | "discarded" | "ambiguous" | "before_from_now" | "superseded";
             /** @description The same as a sentence. */
             text: string;
             /**
@@ -3505,6 +3505,8 @@ export interface components {
             in_flight?: number;
             /** @description Only in the response that starts the replay: as in a dry run. */
             held?: components["schemas"]["ReplayHeld"] | null;
+            /** @description Whether it was a mirror's, and has left out later messages, so that the receiver may have old ones. */
+            stopped_halfway?: boolean;
             /** @description Whether it queues no further messages until the store has more space. */
             waits_for_space?: boolean;
             /**

@@ -9,7 +9,7 @@ export function mayHaveSuperseded(publisher: Publisher): boolean {
     if (filter === null) return true
     // A message is superseded only by one that has passed the filter.
     if (backlog + delivered + dead + ambiguous + discarded === 0) return false
-    return publisher.collapse_seconds != null || (ordering !== 'none' && publisher.updated_at !== publisher.created_at)
+    return publisher.collapse_seconds != null || (ordering !== 'none' && ordering !== 'url' && publisher.updated_at !== publisher.created_at)
 }
 
 /** Names the cause of the publisher's count `filtered`. */
