@@ -28,6 +28,10 @@ test('a printed moment is read again, also in a search', () => {
     }
 })
 
+test('a unit may have capitals', () => {
+    assert.deepEqual(['30S', '5 Min', '2H', '7 Days'].map(readAgo), [30_000, 300_000, 7_200_000, 604_800_000])
+})
+
 test('a printed size is read again', () => {
     for (let size = 1; size < 2 ** 52; size *= 7) assert.equal(bytes(readBytes(bytes(size))), bytes(size))
 })

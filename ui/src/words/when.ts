@@ -4,13 +4,14 @@ import { day, moment, type Zone } from './duration.ts'
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const dayMs = 86_400_000
 const months = ['january', 'february', 'march', 'april', 'may', 'june', 'july', 'august', 'september', 'october', 'november', 'december']
-/** M is none of them, because it may mean months. */
+/** M alone is none of them, because it may mean months. */
 const spans: [RegExp, number][] = [
-    [/^ms$/, 1],
-    [/^(s|secs?|seconds?)$/, 1000],
-    [/^(m|mins?|minutes?)$/, 60_000],
-    [/^([hH]|hours?)$/, 3_600_000],
-    [/^([dD]|days?)$/, dayMs],
+    [/^ms$/i, 1],
+    [/^(s|secs?|seconds?)$/i, 1000],
+    [/^m$/, 60_000],
+    [/^(mins?|minutes?)$/i, 60_000],
+    [/^(h|hours?)$/i, 3_600_000],
+    [/^(d|days?)$/i, dayMs],
 ]
 
 /** A span of time: its first moment, and the first one after it. */
