@@ -47,6 +47,7 @@ test('the list of topics and its filter look beyond the first thousand', async (
     await page.locator('td a', { hasText: 'new' }).waitFor()
     await page.getByLabel('Filter by name').fill('nowhere')
     await says(page, 'No topic matches.')
+    await page.waitForURL(/topics\?q=nowhere$/)
 })
 
 test('the audit asks on behind an empty page', async (t) => {
