@@ -93,6 +93,10 @@ export function SignIn() {
                         a token on the page <b>Tokens</b>, or with this command and an admin token in <code>POSTOFFICE_TOKEN</code>:
                     </p>
                     <pre class="said">postoffice token create --name NAME --role operate --url {shellQuote(wholeAddress('./').slice(0, -1))}</pre>
+                    <p>
+                        If the nodes have a token file, you need no token for that. Run the command on this node’s machine, with <code>--file FILE</code> in place of{' '}
+                        <code>--url</code>. FILE is the node’s <code>--api-tokens-file</code>.
+                    </p>
                 </details>
             </main>
         </div>
