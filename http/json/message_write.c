@@ -99,7 +99,7 @@ static void write_replicas(struct json_writer *json, const struct backend_result
 }
 
 void message_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
-                   enum message_depth depth, enum role reader)
+                   enum message_depth depth, enum role reader, bool is_shared)
 {
     const struct message_view *view = &result->messages.all[index];
     const struct message *message = &view->message;
@@ -134,6 +134,8 @@ void message_write(struct json_writer *json, const struct backend_result *result
     json_member_boolean(json, "cancelled", message->cancelled);
     if (depth == MESSAGE_WHOLE && message->cancelled)
         json_member_time(json, "was_scheduled_for", view->former_due_ms);
+    if (is_shared)
+        json_member_boolean(json, "cancellable", false);
     json_member_string(json, "state", state_of(view));
     if (view->partial)
         json_member_boolean(json, "deliveries_partial", true);

@@ -30,7 +30,8 @@ enum message_depth {
     /* With a preview, and with deliveries that have neither history nor explanation. */
     MESSAGE_LISTED,
 };
+/* `is_shared`: the message is scheduled, and publishers that the reader cannot see get it too. */
 void message_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
-                   enum message_depth depth, enum role reader);
+                   enum message_depth depth, enum role reader, bool is_shared);
 
 #endif

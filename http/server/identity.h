@@ -57,6 +57,10 @@ bool identity_has_topic(const struct request *request, struct slice topic);
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem);
 
+/* Returns whether the message is scheduled, and the caller must not cancel it because the vendor's
+ * publishers get it too. */
+bool identity_shares_scheduled(const struct request *request, const struct message_view *message);
+
 /* Sets the problem if the caller must not decide for this publisher of the message that the path
  * names (0: for all of them). */
 void identity_check_delivery(const struct request *request, uint32_t publisher_id,

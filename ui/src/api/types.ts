@@ -1401,7 +1401,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. A customer's request counts only its own. Default: 20 for the role `subscribe`, otherwise no limit. */
+            /** @description How many publishers the topic may have. Customers' publishers and the others count separately, except for an operator's token that is limited to topics. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -1466,7 +1466,7 @@ export interface components {
              * @description The topic's quota. It counts all stored messages, including delivered ones. Publishing returns 507 if a message does not fit. Default: the node's `--topic-max-bytes`.
              */
             max_backlog_bytes?: number | null;
-            /** @description How many publishers the topic may have. A customer's request counts only its own. Default: 20 for the role `subscribe`, otherwise no limit. */
+            /** @description How many publishers the topic may have. Customers' publishers and the others count separately, except for an operator's token that is limited to topics. Default: 20 for the role `subscribe`, otherwise no limit. */
             max_publishers?: number | null;
             /**
              * @description What is deleted, oldest first, when the topic is above 90 % of its quota, until it is down to 80 %. `forget_settled` deletes settled messages, `drop_oldest` undelivered ones too, and `refuse` nothing. Default: forget_settled.
@@ -2567,6 +2567,8 @@ export interface components {
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
+            /** @description False if a customer cannot cancel this scheduled message, because the vendor's publishers get it too; otherwise absent. */
+            cancellable?: boolean;
             /**
              * Format: date-time
              * @description Only if it was cancelled: its due time until then; null if that is not known.
@@ -2617,6 +2619,8 @@ export interface components {
              * @enum {string}
              */
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
+            /** @description False if a customer cannot cancel this scheduled message, because the vendor's publishers get it too; otherwise absent. */
+            cancellable?: boolean;
             /** @description True if the parameter `deliveries` has left publishers out; otherwise absent. `state` then covers only the listed deliveries. */
             deliveries_partial?: boolean;
             /** @description One for each publisher that began before the message. */

@@ -40,6 +40,7 @@ export function isScheduled({ state, schedule_at: due }: Pick<MessageListed, 'st
 /** Returns whether a discard for these publishers can take the message. A scheduled one is cancelled for all, or for none. */
 export function canBeDiscarded(message: MessageListed, publishers: number[], pairs: [string, string][]): boolean {
     const meansUnlisted = message.deliveries_partial !== true || !pairs.some(([name]) => name === 'publisher')
+    if (message.cancellable === false) return false
     return message.state !== 'scheduled' || (meansUnlisted && message.deliveries.every(({ publisher }) => publishers.includes(publisher)))
 }
 

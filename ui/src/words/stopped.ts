@@ -1,7 +1,7 @@
 /* What a discard, a cancel or an erasure could not stop, and what a replay leaves to others. */
 import type { MessageCount, Replay } from '../api/schema.ts'
 import { count, counted } from './number.ts'
-import { countedTerm, term } from './portal.ts'
+import { countedTerm, inPortal, term } from './portal.ts'
 import { list } from './sentence.ts'
 
 export function inFlight(sent = 0): string {
@@ -12,7 +12,9 @@ export function inFlight(sent = 0): string {
 export function scheduledLeft(left = 0): string {
     if (left === 0) return ''
     const them = left === 1 ? 'it' : 'them'
-    return `${countedTerm(left, 'scheduled message')} will still be sent, because ${term('other publishers')} get ${them} too. To cancel ${them} for all, search for state:scheduled alone, and tick and discard ${them} for every ${term('target')}.`
+    const fact = `${countedTerm(left, 'scheduled message')} will still be sent, because ${term('other publishers')} get ${them} too.`
+    // Those may be the vendor's, which a customer cannot discard for.
+    return inPortal.value ? fact : `${fact} To cancel ${them} for all, search for state:scheduled alone, and tick and discard ${them} for every target.`
 }
 
 export function sentNow(cancelled: number): string {

@@ -61,16 +61,36 @@ test('a rotation says which secret it ends, and a revocation keeps the focus', a
     await page.locator('h1:focus').waitFor()
 })
 
-test('the sign-in page’s command gives a token that signs in', async (t) => {
-    const { cluster, url } = await node()
-    const page = await open(t, url, './')
+async function signInByCommand(t, cluster, variables, edit) {
+    const page = await open(t, cluster.nodes[0].url, './')
     await page.getByText('Where do I get a token?').click()
-    const env = { PATH: process.env.PATH, PROGRAM: program, POSTOFFICE_TOKEN: cluster.token }
-    const script = `postoffice() { "$PROGRAM" "$@"; }; ${await page.locator('pre').innerText()}`
+    const env = { PATH: process.env.PATH, PROGRAM: program, ...variables }
+    const script = `postoffice() { "$PROGRAM" "$@"; }; ${await edit(await page.locator('pre').innerText(), page)}`
     const { stdout } = await promisify(execFile)('sh', ['-c', script], { env, cwd: cluster.directory })
-    await page.getByLabel('Token', { exact: true }).fill(/po_[\w-]+/.exec(stdout)[0])
+    const [token] = /po_[\w-]+/.exec(stdout)
+    await until('the node knows it', async () => (await fetch(`${cluster.nodes[0].url}/api/topics`, { headers: { authorization: `Bearer ${token}` } })).ok)
+    await page.getByLabel('Token', { exact: true }).fill(token)
     await press(page, 'Sign in')
     await page.getByRole('link', { name: 'Publishers' }).first().waitFor()
+}
+
+test('the sign-in page’s command gives a token that signs in', async (t) => {
+    const { cluster } = await node()
+    await signInByCommand(t, cluster, { POSTOFFICE_TOKEN: cluster.token }, (command) => command)
+})
+
+test('with a token file, the sign-in page’s command needs no admin token', async (t) => {
+    const cluster = new Cluster(1)
+    atEnd(() => cluster.stop())
+    const file = `${cluster.directory}/tokens`
+    const { stdout } = await promisify(execFile)(program, ['token', 'create', '--name=first', '--role=read', `--file=${file}`, '--quiet'])
+    cluster.token = stdout.trim()
+    cluster.settings.push(`--api-tokens-file=${file}`)
+    await cluster.start()
+    await signInByCommand(t, cluster, {}, async (command, page) => {
+        await says(page, '--file FILE in place of --url')
+        return command.replace(/--url .*/, '--file tokens')
+    })
 })
 
 test('the card of a receiver that hangs offers no limit that would not help', async (t) => {
@@ -148,8 +168,25 @@ test('the portal’s limit and taken URLs are the customer’s own, and its test
     await says(page, 'You have as many endpoints as you may have: delete one first.')
 })
 
+test('a customer is offered no cancel of a message that the vendor gets too', async (t) => {
+    const { receiver, post, visit, customer } = await node()
+    const token = await customer('both')
+    await post('publishers', { topic: 'both', target: `${receiver.url}/theirs`, of_customer: 'yes' })
+    const { id } = await post('messages', { topic: 'both', payload: 1, schedule_at: inDays(30) })
+    const page = await visit(t, `messages/${id}`, { token })
+    const cancel = page.getByRole('button', { name: 'Cancel event…' })
+    await cancel.waitFor()
+    await post('publishers', { topic: 'both', target: `${receiver.url}/vendor` })
+    await cancel.waitFor({ state: 'detached' })
+    await page.goto('messages')
+    await page.getByLabel('Choose all of this page').check()
+    await press(page, 'Discard 1…')
+    await says(page.getByRole('dialog'), 'There is nothing to discard')
+    await says(page.getByRole('dialog'), /^1 scheduled event will still be sent, because other endpoints get it too\.$/)
+})
+
 for (const { status, scheme = 'http', advice, button } of [
-    { status: 200, scheme: 'https', advice: 'Your server responds without TLS. Turn on HTTPS there, or begin the URL with http://.', button: 'Try now' },
+    { status: 200, scheme: 'https', advice: 'Your server responds without TLS. Turn on HTTPS there, or begin the URL with http://.' },
     { status: 401, advice: 'Check that your server verifies requests with this endpoint\'s signing secret.', button: 'Try now' },
     { status: 410, advice: 'If you still want events, correct the URL or repair your server, and then resume delivery.', button: 'Resume' },
 ]) {
@@ -165,8 +202,8 @@ for (const { status, scheme = 'http', advice, button } of [
         await says(page.locator('.verdict'), advice)
         assert.doesNotMatch(await page.locator('.verdict > div').first().innerText(), /target|publisher|operator|incoming/i)
         receiver.answer(`/${topic}`, 200)
-        await press(page.locator('.verdict'), button)
-        if (scheme === 'https') await cluster.api('PATCH', `/api/publishers/${id}`, { target })
+        if (button === undefined) await cluster.api('PATCH', `/api/publishers/${id}`, { target })
+        else await press(page.locator('.verdict'), button)
         await until('it arrives', async () => (await get(`publishers/${id}`)).delivered === 1)
     })
 }

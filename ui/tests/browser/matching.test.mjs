@@ -146,6 +146,7 @@ test('ticked messages are offered only what the node then does', async (t) => {
     await dialog.getByRole('checkbox').last().uncheck()
     await says(dialog, '2 scheduled messages will still be sent')
     await says(dialog, 'There is nothing to discard')
+    assert.doesNotMatch(await dialog.getByRole('group').innerText(), /scheduled/)
     await dialog.getByRole('checkbox').last().check()
     await press(dialog, 'Discard 2')
     await says(page, '2 messages were discarded.')
