@@ -67,7 +67,7 @@ static const char *state_of(const struct message_view *view)
 {
     if (view->delivery_count == 0)
         return view->message.cancelled ? delivery_state_text(DELIVERY_DISCARDED) : "stored";
-    enum delivery_state least = view->deliveries[0].state;
+    enum delivery_state least = delivery_shown_state(&view->deliveries[0]);
     for (uint32_t i = 1; i < view->delivery_count; i++)
         if (delivery_shown_state(&view->deliveries[i]) < least)
             least = delivery_shown_state(&view->deliveries[i]);

@@ -17,7 +17,7 @@ static enum left_reason reason_of(const struct judge *judge, const struct messag
 {
     const struct replay *job = judge->job;
     const struct message *message = &found->message;
-    enum delivery_state state = found->deliveries[0].state;
+    enum delivery_state state = delivery_shown_state(&found->deliveries[0]);
     /* One that was cancelled before the publisher came is backlog until its turn. */
     bool is_backlog =
         message->cancelled && state == DELIVERY_DISCARDED && found->deliveries[0].since_ms == 0;
@@ -79,7 +79,7 @@ static int count_page(struct view *view, struct index *index, const struct judge
             continue;
         enum left_reason reason = reason_of(judge, found);
         if (reason != LEFT_REASON_COUNT)
-            left->messages[reason][found->deliveries[0].state]++;
+            left->messages[reason][delivery_shown_state(&found->deliveries[0])]++;
     }
     search->cursor = page.next;
     return rc;

@@ -8,6 +8,7 @@ import pytest
 from node import BINARY, wait_until
 from receiver import Reply
 from steps.cli import apply, good, run_at
+from steps.messages import replay
 from steps.upgrade import needs_released, released, wait_level
 
 pytestmark = pytest.mark.sanitize
@@ -52,6 +53,9 @@ def test_a_later_version_waits_as_pending_for_a_failed_one(orders, receiver):
     why = wait_until(explained, "the second version waits")
     assert (why["state"], why["details"]["blocking_message"]) == ("pending", first)
     assert [each["id"] for each in orders.messages("state=pending&publisher=1")] == [second]
+    assert orders.get(f"/api/messages/{second}").json()["data"]["state"] == "pending"
+    tried = replay(orders, 1, 200, as_search=True, dry_run=True, state="pending")
+    assert tried["left"] == [{"reason": "waiting", "state": "pending", "messages": 1}]
     failing.clear()
     orders.wait_backlog(1)
     assert versions == [3, 1, 2]
