@@ -103,7 +103,8 @@ int query_replay_needs(struct view *view, struct arena *arena, struct replay_nee
 
 /* Adds what the list needs of the publisher. The topic's name stays empty if that was deleted. */
 static int add_publisher(struct view *view, uint32_t publisher_id, struct arena *arena,
-                         struct replay_view *added, struct error *error)
+                         struct replay_view *added, uint64_t *ret_in_flight_max,
+                         struct error *error)
 {
     struct publisher publisher;
     struct topic topic;
@@ -113,6 +114,7 @@ static int add_publisher(struct view *view, uint32_t publisher_id, struct arena 
         rc = view_topic(view, publisher.topic_id, &scratch, &topic, error);
     added->topic = rc == 0 ? arena_copy(arena, topic.options.name) : slice_of(NULL, 0);
     added->is_mirrors = rc == 0 && publisher_mirrors(&publisher.options);
+    *ret_in_flight_max = rc == 0 ? publisher_in_flight_max(&publisher.options) : 0;
     arena_close(&scratch);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -151,10 +153,13 @@ static int page_add(struct view *view, const struct replay_query *query, struct 
     if ((query->publisher_id != 0 && replay->publisher_id != query->publisher_id) ||
         (query->states != 0 && (query->states >> replay->state & 1u) == 0))
         return 0;
-    int rc = add_publisher(view, replay->publisher_id, arena, added, error);
+    uint64_t in_flight_max;
+    int rc = add_publisher(view, replay->publisher_id, arena, added, &in_flight_max, error);
     if (rc != 0 || (query->reach.length > 0 && !text_list_has(query->reach, added->topic)))
         return rc;
     rc = count_stopped(view, added, error);
+    if (added->in_flight > in_flight_max)
+        added->in_flight = (uint32_t)in_flight_max;
     if (rc == 0 && runs)
         rc = query_publisher(view, replay->publisher_id, arena, publisher, error);
     if (rc != 0)

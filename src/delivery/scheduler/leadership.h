@@ -20,6 +20,7 @@ struct leadership;
 struct leadership_options {
     uint32_t node_id;
     uint32_t sends_max; /* The most requests in flight over all publishers. */
+    bool queues;        /* As in struct scheduler_options. */
 };
 
 /* Creates the leadership. It borrows the catalog, which must apply each command before

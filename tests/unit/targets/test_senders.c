@@ -5,6 +5,7 @@
  *   - A request goes out only with a valid permit and a lease. One that is reported as not sent has
  *     not arrived.
  *   - A request goes to the target that its publisher had when it was dispatched.
+ *   - A queued request waits for its turn, and does not begin after a failure.
  *
  * The linker redirects three functions, so that each rule can be switched off. */
 #include "src/targets/senders.h"
@@ -64,7 +65,7 @@ static struct request {
     uint32_t publisher_id;
     uint16_t port;
     _Atomic uint16_t arrival_port;
-    _Atomic enum { ANSWERS, HANGS, ASKS_TO_WAIT } behaviour;
+    _Atomic enum { ANSWERS, HANGS, ASKS_TO_WAIT, FAILS } behaviour;
     atomic_uint arrivals;
     uint32_t reports;
     uint32_t questions; /* The number of calls of the loop's allows(). */
@@ -86,6 +87,7 @@ static bool respond(int peer)
 {
     static const char ok[] = "HTTP/1.1 204 X\r\n\r\n";
     static const char wait[] = "HTTP/1.1 429 X\r\nretry-after: 1\r\ncontent-length: 0\r\n\r\n";
+    static const char failure[] = "HTTP/1.1 500 X\r\ncontent-length: 0\r\n\r\n";
     static const char header[] = "webhook-id: ";
     char bytes[2048];
     ssize_t got = recv(peer, bytes, sizeof bytes - 1, 0);
@@ -96,7 +98,9 @@ static bool respond(int peer)
     if (id == NULL)
         abort();
     struct request *request = &requests[strtoul(id + strlen(header), NULL, 10)];
-    const char *response = request->behaviour == ANSWERS ? ok : wait;
+    const char *response = request->behaviour == ANSWERS ? ok
+                           : request->behaviour == FAILS ? failure
+                                                         : wait;
     struct sockaddr_in own = {0};
     (void)getsockname(peer, (struct sockaddr *)&own, &(socklen_t){sizeof own});
     request->arrival_port = ntohs(own.sin_port);
@@ -173,6 +177,7 @@ static struct run {
     struct {
         struct permit_issuer *issuer;
         uint32_t port_index;
+        uint32_t in_flight_max;
     } publishers[PUBLISHERS + 1];
     uint32_t count;         /* The number of requests. */
     uint32_t flushed_count; /* The number of requests that a sender may have. */
@@ -246,6 +251,7 @@ static struct request *send_for(uint32_t id, enum purpose purpose)
         .topic = slice_text("orders"),
         .shared = run.message,
         .attempt = 1,
+        .in_flight_max = run.publishers[id].in_flight_max,
         .test = purpose == TEST,
         .check = purpose == CHECK,
         .permit = permit_issue(run.publishers[id].issuer, clock_wall_ms(), UINT64_MAX)};
@@ -367,6 +373,8 @@ static uint32_t count_breaches(uint64_t seed)
 {
     bool settles = seed % 2 == 0;
     begin(seed);
+    for (uint32_t id = 1; without == ALL_RULES && id <= 3; id++)
+        run.publishers[id].in_flight_max = id;
     for (int i = 0; i < STEPS; i++)
         step();
     while (settles && is_busy())
@@ -451,12 +459,41 @@ static void test_the_loop_is_asked_about_a_check_only_if_it_has_connected(void *
     end();
 }
 
+/* Sends four requests, one at a time, and returns how many of the last three have arrived. */
+static uint32_t count_arrivals_after(int behaviour)
+{
+    uint32_t arrivals = 0;
+    begin(1);
+    run.publishers[1].in_flight_max = 1;
+    send_one(1)->behaviour = behaviour;
+    for (int i = 0; i < 3; i++)
+        (void)send_one(1);
+    for (int i = 1; i <= 3; i++) {
+        while (requests[i].reports == 0)
+            turn();
+        assert_int_equal(requests[i].is_unsent, requests[i].arrivals == 0);
+        arrivals += requests[i].arrivals;
+    }
+    end();
+    return arrivals;
+}
+
+static void test_a_queued_request_begins_only_after_a_success(void **)
+{
+    assert_int_equal(count_arrivals_after(FAILS), 0);
+    assert_int_equal(count_arrivals_after(HANGS), 0);
+    /* A pause of the machine sends them back too. */
+    for (int tries = 0; count_arrivals_after(ANSWERS) < 3; tries++)
+        assert_true(tries < 20);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_tickets_return_once_and_go_out_only_if_permitted),
         cmocka_unit_test(test_each_missing_rule_breaks_a_law),
         cmocka_unit_test(test_retry_after_holds_a_publisher_before_the_loop_knows),
+        cmocka_unit_test(test_a_queued_request_begins_only_after_a_success),
         cmocka_unit_test(test_a_users_test_outlives_the_cancel_of_its_publisher),
         cmocka_unit_test(test_the_loop_is_asked_about_a_check_only_if_it_has_connected),
     };
