@@ -2,7 +2,9 @@
  * or before the middle. */
 #include "storage/search/search_time.h"
 
+#include "base/bounds.h"
 #include "storage/tables/body.h"
+#include "storage/tables/position.h"
 
 /* The result of probing one run: its first id, its length, and the index of its first message at or
  * after `ms` (count: none). */
@@ -99,5 +101,30 @@ int search_time_at(struct view *view, uint64_t id, uint64_t *ret_ms, struct erro
         rc = probe_at(&reader, id - 1, id, UINT64_MAX, &probe, error);
     body_reader_close(&reader);
     *ret_ms = probe.last_ms;
+    return rc == ERR_END ? 0 : rc;
+}
+
+int search_last_released(struct view *view, uint64_t from_ms, uint64_t to_ms,
+                         uint64_t *ret_position, struct error *error)
+{
+    uint64_t first = 0, end = 0, last = 0;
+    struct cursor cursor = {};
+    int rc = search_id_from(view, from_ms, &first, error);
+    if (rc == 0)
+        rc = search_id_from(view, to_ms + 1, &end, error);
+    struct key key = key_of_u64(first);
+    if (rc == 0)
+        rc = cursor_open_at(&view->transaction, DATABASE_RELEASED, key_slice(&key), &cursor, error);
+    for (uint32_t count = 0; rc == 0 && last != UINT64_MAX; count++) {
+        struct released_row row = {};
+        if (cursor.key.length == key.length && get_key_u64(cursor.key.data) >= end)
+            break;
+        if (count == BOUND_READ_RECORDS || released_row_decode(cursor.content, &row) != 0)
+            row.position = UINT64_MAX;
+        last = row.position > last ? row.position : last;
+        rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    *ret_position = last;
     return rc == ERR_END ? 0 : rc;
 }

@@ -1,5 +1,6 @@
 """A replay with `as_search` takes what it can of a search, and its dry run counts the rest."""
 
+from node import wait_until
 from steps.upgrade import wait_level
 from steps.messages import replay
 
@@ -51,3 +52,30 @@ def test_a_count_of_many_pages_is_exact_or_says_that_it_is_not(node, receiver):
     _, left, is_complete = outlook(node)
     counted = left["waiting", "pending"]
     assert counted == 600 if is_complete else 0 < counted < 600
+
+
+def test_a_range_of_receipts_has_a_message_that_took_its_place_later(node, receiver):
+    wait_level(node)
+    node.topic()
+    node.topic("other")
+    node.publisher(receiver.url)
+    later = {"payload": 1, "schedule_at": "2099-01-01T00:00:00Z"}
+    own, other = (
+        node.post("/api/messages", {"topic": topic, **later}).json()["id"]
+        for topic in ("orders", "other")
+    )
+    end = node.get(f"/api/messages/{other}").json()["data"]["received_at"]
+
+    def is_past_the_end():
+        newest = node.publish(2)["id"]
+        return node.get(f"/api/messages/{newest}").json()["data"]["received_at"] > end
+
+    wait_until(is_past_the_end, "a later message")
+    for path in f"{own}/discard", f"{own}/retry", f"{other}/discard":
+        assert node.post(f"/api/messages/{path}").status == 200
+    publish(node, 3)
+    node.wait_state(own, "delivered")
+    node.wait_backlog(1)
+    listed = [each["id"] for each in node.messages(f"publisher=1&received_to={end}")]
+    tried = replay(node, 1, 200, dry_run=True, received_to=end)
+    assert own in listed and sorted(each["id"] for each in tried["sample"]) == sorted(listed)
