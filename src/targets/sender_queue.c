@@ -11,6 +11,12 @@ struct lane {
     LIST_ENTRY(lane) link; /* In `waiting`, if it keeps tickets. */
 };
 
+/* Either may be the later one, also because the clock was set back. */
+static bool is_near(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms <= other_ms + WAIT_MS_MAX && other_ms <= one_ms + WAIT_MS_MAX;
+}
+
 static struct ticket *first_of(const struct lane *lane)
 {
     return container_of(STAILQ_FIRST(&lane->kept), struct ticket, order.item);
@@ -24,22 +30,30 @@ static void free_if_idle(struct sender_queue *queue, struct lane *lane)
     free(lane);
 }
 
+static void send_back(struct ticket *ticket, struct queue_items *unsent)
+{
+    ticket_set_unsent(ticket);
+    STAILQ_INSERT_TAIL(unsent, &ticket->order.item, next);
+}
+
 static void give_up(struct sender_queue *queue, struct lane *lane, struct queue_items *unsent)
 {
     if (!STAILQ_EMPTY(&lane->kept))
         LIST_REMOVE(lane, link);
-    for (struct queue_item *item; (item = queue_items_pop(&lane->kept)) != NULL;) {
-        ticket_set_unsent(container_of(item, struct ticket, order.item));
-        STAILQ_INSERT_TAIL(unsent, item, next);
-    }
+    for (struct queue_item *item; (item = queue_items_pop(&lane->kept)) != NULL;)
+        send_back(container_of(item, struct ticket, order.item), unsent);
     free_if_idle(queue, lane);
 }
 
-bool sender_queue_add(struct sender_queue *queue, struct ticket *ticket)
+bool sender_queue_add(struct sender_queue *queue, struct ticket *ticket, struct queue_items *unsent)
 {
     const struct delivery_send *send = &ticket->send;
     if (send->test)
         return true;
+    if (send->in_flight_max != 0 && is_near(send->permit.dispatched_ms, ticket->terms->failed_ms)) {
+        send_back(ticket, unsent); /* The loop did not know of that failure yet. */
+        return false;
+    }
     struct lane *lane = table_get(&queue->lanes, send->publisher_id);
     if (lane == NULL) {
         lane = memory_new_zeroed(1, sizeof *lane);
@@ -80,12 +94,15 @@ void sender_queue_ended(struct sender_queue *queue, const struct ticket *ticket,
     if (ticket->send.test)
         return;
     struct lane *lane = table_get(&queue->lanes, ticket->send.publisher_id);
+    const struct attempt *attempt = result->end == TARGET_NOT_SENT ? NULL : result->attempt;
     lane->in_flight--;
-    if (result->attempt != NULL && result->end == TARGET_ATTEMPTED &&
-        result->attempt->class == ATTEMPT_OK)
+    if (attempt != NULL && attempt->class == ATTEMPT_OK) {
         free_if_idle(queue, lane);
-    else
-        give_up(queue, lane, unsent);
+        return;
+    }
+    if (attempt != NULL)
+        ticket->terms->failed_ms = attempt->started_ms + attempt->duration_ms;
+    give_up(queue, lane, unsent);
 }
 
 void sender_queue_recall(struct sender_queue *queue, uint32_t publisher_id,
@@ -104,8 +121,7 @@ void sender_queue_sweep(struct sender_queue *queue, uint64_t wall_ms, struct que
     struct lane *lane, *next;
     LIST_FOREACH_SAFE(lane, &queue->waiting, link, next)
     {
-        uint64_t since_ms = first_of(lane)->send.permit.dispatched_ms;
-        if (wall_ms > since_ms + WAIT_MS_MAX || wall_ms + WAIT_MS_MAX < since_ms)
+        if (!is_near(wall_ms, first_of(lane)->send.permit.dispatched_ms))
             give_up(queue, lane, unsent);
     }
 }

@@ -16,8 +16,10 @@ struct sender_queue {
     LIST_HEAD(, lane) waiting;
 };
 
-/* Counts a new ticket. Returns true if it may begin at once; otherwise the queue keeps it. */
-bool sender_queue_add(struct sender_queue *queue, struct ticket *ticket);
+/* Counts a new ticket. Returns true if it may begin at once; otherwise the queue keeps it, or
+ * appends it to `unsent`. */
+bool sender_queue_add(struct sender_queue *queue, struct ticket *ticket,
+                      struct queue_items *unsent);
 /* Returns a kept ticket that may begin now, or NULL. */
 struct ticket *sender_queue_next(struct sender_queue *queue);
 /* Notes the end of a ticket that had begun. This and the next two append to `unsent`. */

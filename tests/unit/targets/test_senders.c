@@ -487,6 +487,27 @@ static void test_a_queued_request_begins_only_after_a_success(void **)
         assert_true(tries < 20);
 }
 
+static void test_a_request_that_was_queued_in_ignorance_of_a_failure_goes_back(void **)
+{
+    bool has_gone_back = false;
+    /* After a pause of the machine, the failure is too old to count. */
+    for (int tries = 0; !has_gone_back; tries++) {
+        assert_true(tries < 20);
+        begin(1);
+        run.publishers[1].in_flight_max = 4;
+        send_one(1)->behaviour = FAILS;
+        flush();
+        /* The request's own reference ends with it. The loop does not run meanwhile. */
+        while (requests[0].arrivals == 0 || run.message->references > 2)
+            usleep(300);
+        const struct request *late = send_one(1);
+        while (late->reports == 0)
+            turn();
+        has_gone_back = late->is_unsent;
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_each_missing_rule_breaks_a_law),
         cmocka_unit_test(test_retry_after_holds_a_publisher_before_the_loop_knows),
         cmocka_unit_test(test_a_queued_request_begins_only_after_a_success),
+        cmocka_unit_test(test_a_request_that_was_queued_in_ignorance_of_a_failure_goes_back),
         cmocka_unit_test(test_a_users_test_outlives_the_cancel_of_its_publisher),
         cmocka_unit_test(test_the_loop_is_asked_about_a_check_only_if_it_has_connected),
     };

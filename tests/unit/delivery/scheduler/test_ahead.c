@@ -164,12 +164,14 @@ static struct {
     struct target_result results[BOUND_OPEN_POSITIONS];
     uint32_t count;
     uint32_t queued; /* All so far. */
+    uint32_t fresh;  /* Likewise. */
 } held;
 
 static void hold(void *, const struct delivery_send *send)
 {
     uint32_t window = defaults().max_in_flight;
     assert_int_equal(send->in_flight_max, held.count < window ? 0 : window);
+    held.fresh += send->fresh;
     held.queued += send->in_flight_max != 0;
     held.results[held.count++] =
         (struct target_result){.publisher_id = send->publisher_id, .token = send->token};
@@ -199,10 +201,10 @@ static void answer(struct world *world, bool fails)
     assert_true(world_statistics(world, PUBLISHER).in_flight <= defaults().max_in_flight);
 }
 
-static void test_requests_are_queued_only_while_all_succeed(void **state)
+static void queue_some(struct world *world)
 {
     static const struct delivery_port target = {.send = hold, .recall = ignore, .cancel = ignore};
-    struct world *world = *state;
+    held.count = 0;
     world->target = &target;
     world->queues = true;
     world_crash(world);
@@ -213,6 +215,12 @@ static void test_requests_are_queued_only_while_all_succeed(void **state)
             world_apply(world);
         answer(world, false);
     }
+}
+
+static void test_requests_are_queued_only_while_all_succeed(void **state)
+{
+    struct world *world = *state;
+    queue_some(world);
     uint32_t queued = held.queued;
     answer(world, true);
     for (int times = 0; times < 20; times++) {
@@ -220,6 +228,24 @@ static void test_requests_are_queued_only_while_all_succeed(void **state)
         answer(world, false);
     }
     assert_int_equal(held.queued, queued);
+}
+
+/* So a receiver that dies costs only one window of messages an attempt. */
+static void test_requests_whose_connections_broke_go_again_first(void **state)
+{
+    const struct attempt broken = {.class = ATTEMPT_PROTOCOL};
+    struct world *world = *state;
+    uint32_t window = defaults().max_in_flight;
+    queue_some(world);
+    for (uint32_t i = held.count; i-- > 0;) {
+        held.results[i].attempt = &broken;
+        held.results[i].end = i < window ? TARGET_STALE : TARGET_NOT_SENT;
+        (void)scheduler_report(world->scheduler, &held.results[i], world->now_ms);
+    }
+    held.count = held.fresh = 0;
+    world_run(world);
+    assert_in_range(held.count, 1, window);
+    assert_int_equal(held.fresh, held.count);
 }
 
 int main(void)
@@ -233,6 +259,7 @@ int main(void)
         WORLD_TEST(test_a_message_that_is_open_but_unsent_can_be_discarded, 5),
         WORLD_TEST(test_a_crash_loses_nothing_that_was_open, 6),
         WORLD_TEST(test_requests_are_queued_only_while_all_succeed, 7),
+        WORLD_TEST(test_requests_whose_connections_broke_go_again_first, 8),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
