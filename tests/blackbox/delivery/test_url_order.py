@@ -2,6 +2,7 @@
 tests/unit/delivery/scheduler/test_url_law.c."""
 
 import json
+import re
 
 import pytest
 
@@ -56,6 +57,9 @@ def test_a_later_version_waits_as_pending_for_a_failed_one(orders, receiver):
     assert orders.get(f"/api/messages/{second}").json()["data"]["state"] == "pending"
     tried = replay(orders, 1, 200, as_search=True, dry_run=True, state="pending")
     assert tried["left"] == [{"reason": "waiting", "state": "pending", "messages": 1}]
+    metrics = orders.get("/metrics").body.decode()
+    # The first version is not counted while it is being sent.
+    assert re.search(r"^postoffice_publisher_retrying_messages\S* [01]$", metrics, re.M)
     failing.clear()
     orders.wait_backlog(1)
     assert versions == [3, 1, 2]
