@@ -79,6 +79,17 @@ def test_the_order_comes_and_goes_with_the_method_unless_it_is_named(orders, rec
     assert refused.status == 400 and "placeholder" in refused.body.decode()
 
 
+@pytest.mark.parametrize("ordering", ["none", "url"])
+def test_a_file_that_names_its_ordering_keeps_it_with_a_new_method(
+    orders, receiver, tmp_path, ordering
+):
+    entry = {"topic": "orders", "target": receiver.url, "ordering": ordering, **WRITES}
+    for method in ("POST", "PUT", "POST"):
+        entry["method"] = method
+        good(apply(orders, tmp_path, {"topics": [{"name": "orders"}], "publishers": [entry]}))
+        assert orders.publisher_state(1)["ordering"] == ordering
+
+
 @needs_released
 def test_the_upgrade_and_an_unchanged_file_leave_a_publisher_unordered(
     new_node, receiver, tmp_path
