@@ -362,6 +362,11 @@ static void test_generated_histories_keep_the_order_and_drain(void **)
     assert_int_equal(red, 0);
 }
 
+static void test_a_probe_follows_a_wake_up_that_finds_nothing(void **)
+{
+    assert_true(holds(100061, ALL_RULES));
+}
+
 static void test_the_law_breaks_without_any_of_its_rules(void **)
 {
     for (enum mutant mutant = NO_HOLD; mutant < MUTANTS; mutant++) {
@@ -429,6 +434,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_generated_histories_keep_the_order_and_drain),
+        cmocka_unit_test(test_a_probe_follows_a_wake_up_that_finds_nothing),
         cmocka_unit_test(test_the_law_breaks_without_any_of_its_rules),
         cmocka_unit_test(test_early_tries_use_no_attempt_and_waiting_messages_are_pending),
         cmocka_unit_test(test_without_the_order_the_waiting_messages_go_even_under_a_new_leader),
