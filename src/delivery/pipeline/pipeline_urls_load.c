@@ -57,6 +57,11 @@ static bool are_needed(const struct pipeline *pipeline)
             restrictions_have_level(pipeline->restrictions, FEATURE_LEVEL_UNSENT));
 }
 
+bool pipeline_orders_urls(const struct pipeline *pipeline)
+{
+    return pipeline->urls.are_kept;
+}
+
 void urls_configure(struct pipeline *pipeline, bool starts_over)
 {
     struct urls *urls = &pipeline->urls;
@@ -94,6 +99,10 @@ bool urls_load(struct pipeline *pipeline, struct pipeline_effects *effects)
     /* The store lacks the messages that a grant in flight parks. */
     if (urls->is_loading && !pending_in_flight(&urls->read) &&
         !pending_in_flight(&pipeline->feed.grant)) {
+        /* The excluded messages that were read so far may lack their payloads. */
+        unpark_stop(pipeline);
+        pipeline_restart_feed(pipeline);
+        pending_invalidate(&pipeline->feed.read);
         pending_begin(&urls->read);
         effects->urls_from = &urls->cursor;
     }

@@ -367,6 +367,12 @@ static void test_a_probe_follows_a_wake_up_that_finds_nothing(void **)
     assert_true(holds(100061, ALL_RULES));
 }
 
+static void test_a_parked_message_keeps_its_place_if_the_filter_is_widened(void **)
+{
+    assert_true(holds(100364, ALL_RULES));
+    assert_true(holds(101396, ALL_RULES));
+}
+
 static void test_the_law_breaks_without_any_of_its_rules(void **)
 {
     for (enum mutant mutant = NO_HOLD; mutant < MUTANTS; mutant++) {
@@ -435,6 +441,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_generated_histories_keep_the_order_and_drain),
         cmocka_unit_test(test_a_probe_follows_a_wake_up_that_finds_nothing),
+        cmocka_unit_test(test_a_parked_message_keeps_its_place_if_the_filter_is_widened),
         cmocka_unit_test(test_the_law_breaks_without_any_of_its_rules),
         cmocka_unit_test(test_early_tries_use_no_attempt_and_waiting_messages_are_pending),
         cmocka_unit_test(test_without_the_order_the_waiting_messages_go_even_under_a_new_leader),
