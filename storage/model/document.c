@@ -11,9 +11,16 @@ static bool has_placeholder(struct slice text)
     return text.length > 0 && memmem(text.data, text.length, "{{", 2) != NULL;
 }
 
+static bool differs_by_message(const struct json_token *tokens, uint32_t depth)
+{
+    return depth == 0 || !slice_is(tokens[0].name, "topic");
+}
+
 bool document_has_url(const struct publisher_options *options)
 {
-    return has_placeholder(options->path_template);
+    const struct publisher_options path = {.path_template = options->path_template};
+    return request_template_has(&path, differs_by_message) ||
+           path_template_passes_query(options->path_template);
 }
 
 enum ordering document_default_ordering(const struct publisher_options *options)

@@ -70,6 +70,8 @@ def test_the_order_comes_and_goes_with_the_method_unless_it_is_named(orders, rec
     assert orders.publisher_state(1)["ordering"] == "none"
     assert change(orders, method="PUT") == "url"
     assert change(orders, path_template="/fixed") == "none"
+    assert change(orders, path_template="/{{/topic}}/points") == "none"
+    assert change(orders, path_template="/{{/topic}}/{{/key}}") == "url"
     assert change(orders, ordering="none", **WRITES) == "none"
     assert change(orders, method="PATCH") == "none"
     assert change(orders, ordering=None) == "url"
