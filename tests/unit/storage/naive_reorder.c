@@ -18,7 +18,7 @@ void naive_reorder_begin(struct naive *naive, uint32_t id, const struct publishe
     for (uint64_t p = 1; is_stricter && p <= naive->sequence; p++)
         begins |= naive_wants(naive, id, p) && is_under_way(&publisher->cells[p]) &&
                   !publisher->cells[p].ordered;
-    if (options->ordering == ORDERING_NONE)
+    if (options->ordering == ORDERING_NONE || options->ordering == ORDERING_URL)
         publisher->reorder_from = 0;
     else if (begins && naive->has_level_14 && !publisher->is_link)
         publisher->reorder_from = 1;
