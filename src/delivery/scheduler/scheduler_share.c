@@ -110,6 +110,15 @@ bool scheduler_may_send(struct scheduler *scheduler, struct delivery_publisher *
     return false;
 }
 
+bool scheduler_may_queue(const struct scheduler *scheduler)
+{
+    for (enum request_kind kind = 0; kind < REQUEST_KINDS; kind++)
+        if (!TAILQ_EMPTY(&scheduler->waits_to_send[kind]))
+            return false;
+    return scheduler->options.queues && scheduler->kept == 0 &&
+           scheduler->sends < scheduler->options.sends_max / 4;
+}
+
 void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publisher *publisher,
                               uint32_t sends, bool responsive)
 {

@@ -162,17 +162,24 @@ static void test_a_crash_loses_nothing_that_was_open(void **state)
 
 static struct {
     struct target_result results[BOUND_OPEN_POSITIONS];
+    uint64_t positions[BOUND_OPEN_POSITIONS];
     uint32_t count;
     uint32_t queued; /* All so far. */
     uint32_t fresh;  /* Likewise. */
+    uint32_t others; /* Requests of other publishers, which are never answered. */
 } held;
 
 static void hold(void *, const struct delivery_send *send)
 {
     uint32_t window = defaults().max_in_flight;
+    if (send->publisher_id != PUBLISHER) {
+        held.others++;
+        return;
+    }
     assert_int_equal(send->in_flight_max, held.count < window ? 0 : window);
     held.fresh += send->fresh;
     held.queued += send->in_flight_max != 0;
+    held.positions[held.count] = send->shared->message.id;
     held.results[held.count++] =
         (struct target_result){.publisher_id = send->publisher_id, .token = send->token};
 }
@@ -199,17 +206,19 @@ static void answer(struct world *world, bool fails)
         world_finish_all(world);
     }
     assert_true(world_statistics(world, PUBLISHER).in_flight <= defaults().max_in_flight);
+    assert_true(scheduler_statistics(world->scheduler).sends_in_flight <= defaults().max_in_flight);
 }
 
-static void queue_some(struct world *world)
+/* Stops when at least `count` requests are queued. */
+static void queue(struct world *world, uint32_t count)
 {
     static const struct delivery_port target = {.send = hold, .recall = ignore, .cancel = ignore};
-    held.count = 0;
+    held = (typeof(held)){};
     world->target = &target;
     world->queues = true;
     world_crash(world);
     begin(world, defaults());
-    for (int times = 1; held.count <= defaults().max_in_flight; times++) {
+    for (int times = 1; held.count < defaults().max_in_flight + count; times++) {
         assert_true(times < 400);
         if (times % TRIPS_A_COMMIT == 0)
             world_apply(world);
@@ -220,7 +229,7 @@ static void queue_some(struct world *world)
 static void test_requests_are_queued_only_while_all_succeed(void **state)
 {
     struct world *world = *state;
-    queue_some(world);
+    queue(world, 1);
     uint32_t queued = held.queued;
     answer(world, true);
     for (int times = 0; times < 20; times++) {
@@ -236,7 +245,7 @@ static void test_requests_whose_connections_broke_go_again_first(void **state)
     const struct attempt broken = {.class = ATTEMPT_PROTOCOL};
     struct world *world = *state;
     uint32_t window = defaults().max_in_flight;
-    queue_some(world);
+    queue(world, 1);
     for (uint32_t i = held.count; i-- > 0;) {
         held.results[i].attempt = &broken;
         held.results[i].end = i < window ? TARGET_STALE : TARGET_NOT_SENT;
@@ -246,6 +255,51 @@ static void test_requests_whose_connections_broke_go_again_first(void **state)
     world_run(world);
     assert_in_range(held.count, 1, window);
     assert_int_equal(held.fresh, held.count);
+}
+
+/* Answers only the oldest requests, so that the others stay queued. */
+static void answer_some(struct world *world)
+{
+    const struct attempt good = {.class = ATTEMPT_OK, .status = 200, .duration_ms = 1};
+    uint32_t count = MIN(held.count, 16);
+    world_wait(world, 20);
+    for (uint32_t i = 0; i < count; i++) {
+        held.results[i].attempt = &good;
+        (void)scheduler_report(world->scheduler, &held.results[i], world->now_ms);
+    }
+    held.count -= count;
+    memmove(held.results, held.results + count, held.count * sizeof *held.results);
+    memmove(held.positions, held.positions + count, held.count * sizeof *held.positions);
+    for (int i = 0; i < 4; i++) {
+        world_run(world);
+        world_finish_all(world);
+    }
+}
+
+static void test_requests_that_come_back_unsent_keep_their_turn(void **state)
+{
+    struct world *world = *state;
+    queue(world, 100);
+    answer_some(world);
+    world_apply(world); /* Later messages become ready. */
+    assert_true(world_counts(world, PUBLISHER).open > held.count);
+    uint64_t first_queued = held.positions[defaults().max_in_flight];
+    answer(world, true);
+    assert_int_equal(held.positions[0], first_queued);
+}
+
+static void test_queued_requests_keep_no_other_publisher_waiting(void **state)
+{
+    struct world *world = *state;
+    const struct publisher_options options = defaults();
+    queue(world, 100);
+    (void)world_publisher_with(world, TOPIC, &options);
+    world_publish(world, TOPIC, 100);
+    for (int times = 0; times < 60; times++) {
+        world_apply(world);
+        answer_some(world);
+    }
+    assert_int_equal(held.others, NARROW_IN_FLIGHT);
 }
 
 int main(void)
@@ -260,6 +314,8 @@ int main(void)
         WORLD_TEST(test_a_crash_loses_nothing_that_was_open, 6),
         WORLD_TEST(test_requests_are_queued_only_while_all_succeed, 7),
         WORLD_TEST(test_requests_whose_connections_broke_go_again_first, 8),
+        WORLD_TEST(test_requests_that_come_back_unsent_keep_their_turn, 9),
+        WORLD_TEST(test_queued_requests_keep_no_other_publisher_waiting, 10),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
