@@ -102,8 +102,8 @@ static uint64_t latency_ms(const struct run *run)
     return run->healthy.line_ms + run->healthy.work_ms;
 }
 
-/* Returns the options whose window the publisher must fill. docs/delivery.md: "Unless you set the
- * option, the publisher also stays at 16 while requests take over an eighth of seconds_timeout". */
+/* Returns the options whose window the publisher must fill. By "Concurrency" in docs/delivery.md, the
+ * default may stay at 16 while requests take over an eighth of seconds_timeout. */
 static struct publisher_options promised_options(const struct run *run)
 {
     struct publisher_options options = run->options;
