@@ -204,4 +204,4 @@ def test_a_customer_learns_what_to_do_if_a_hidden_publisher_has_its_url(node, ne
         patch(customer, 1, target=taken),
         patch(customer, 1, name="billing-2"),
     ):
-        assert answer.status == 409 and "ask the operator" in str(answer.errors), answer
+        assert answer.status == 409 and "ask the provider" in str(answer.errors), answer
