@@ -22,7 +22,11 @@ jobs:
         with:
           environment-name: site
           create-args: --channel conda-forge mdbook
-      - run: scripts/site --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA"
+      - id: pages
+        uses: actions/configure-pages@v6
+      - run: scripts/site --base "$BASE" --source "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA"
+        env:
+          BASE: ${{ steps.pages.outputs.base_path }}
         shell: micromamba-shell {0}
       - uses: actions/upload-pages-artifact@v5
         with:
