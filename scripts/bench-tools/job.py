@@ -35,7 +35,7 @@ TURN_SECONDS = 5
 SEARCH_GAP_SECONDS = 0.05
 GATHERED_MESSAGES = 20_000  # Fewer may wait for the search index until the node is idle.
 WINDOW_SECONDS = 600  # The shortest that a node accepts.
-EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}", f"--retention={WINDOW_SECONDS}")
+EXPIRING = (f"--idempotency-window={WINDOW_SECONDS}",)
 ELECTION_SECONDS = 2
 CYCLE_MESSAGES = 2**20  # The search index merges its parts once for so many.
 FRESH_SECONDS = 45  # The four rows of `expiry` then take under five minutes.
@@ -174,7 +174,7 @@ def prepared(
         for first in range(5):
             half = {"attributes": {"type": [f"e{first + each}" for each in range(5)]}}
             url = receiver.url(str(first))
-            add_publisher(cluster.leader, FILTERED.topic, url, filter=half, **options)
+            add_publisher(cluster.leader, FILTERED.topic, url, filter=half, **signed)
         add_keys(cluster.leader, keys)
         yield cluster
 
@@ -292,18 +292,23 @@ def count_kept(cluster: Cluster, load: Load) -> tuple[int, int, float]:
 def run_fresh_and_lasting(
     arguments: argparse.Namespace, binary: Path, load: Load
 ) -> tuple[Figures, Figures]:
-    """A restart skips the time until the fresh run's messages and keys begin to expire. They
-    then go at the pace at which they came."""
+    """A restart skips the time until the fresh run's keys begin to expire. Messages do not age
+    meanwhile, so they get the run's length as their retention. Both then go at the pace at which
+    they came."""
     with prepared(arguments, binary, BATCH) as cluster:
         began, first = time.time(), last_id(cluster)
         fresh = run_turns(cluster, load, CYCLE_MESSAGES, FRESH_SECONDS)
         before = count_kept(cluster, load)
+        retention = {"retention_seconds": round(time.time() - began)}
         restart_at(cluster, began + WINDOW_SECONDS - ELECTION_SECONDS)
+        cluster.leader.patch(f"/api/topics/{load.topic}", retention)
         lasting = run_turns(cluster, load, before[0] - first, 2 * FRESH_SECONDS)
         after = count_kept(cluster, load)
     count, messages, keys = (b - a for a, b in zip(before, after, strict=True))
     removed = f"{1 - messages / count:.2f} messages and {1 - keys / count:.2f} keys"
     print(f"bench: {removed} were removed for each new message", file=sys.stderr)
+    if max(messages, keys) > count / 2:
+        sys.exit("bench: too little has expired to give a lasting rate")
     return fresh, lasting
 
 
@@ -312,7 +317,7 @@ def bench_expiry(arguments: argparse.Namespace) -> None:
     changed = argparse.Namespace(**{**vars(arguments), "flags": [*arguments.flags, *EXPIRING]})
     against = "the other" if arguments.against else "the fresh row"
     print_head("the whole job without a rest", against)
-    for name, load in (("one publisher", WHOLE_JOB), ("five with filters", FILTERED)):
+    for name, load in (("one publisher", DEFAULT_JOB), ("five with filters", FILTERED)):
         runs = [run_fresh_and_lasting(changed, binary, load) for binary in programs(arguments)]
         for state, title in enumerate(("fresh", "lasting")):
             base = runs[1][state] if arguments.against else runs[0][0]

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Mapping
 from pathlib import Path
 
 TOPIC = "bench"
@@ -110,7 +111,7 @@ class Node:
         body = json.dumps(body) if isinstance(body, dict) else body
         return json.loads(self._request("POST", path, body))
 
-    def patch(self, path: str, body: dict[str, str]) -> None:
+    def patch(self, path: str, body: Mapping[str, str | int]) -> None:
         self._request("PATCH", path, json.dumps(body))
 
     def post_lines(self, path: str, lines: str) -> None:
