@@ -132,6 +132,8 @@ def test_removed_messages_leave_a_doubt(node, receiver, documents):
     wait_until(lambda: node.get(f"/api/messages/{old + 1}").status == 404, "it is removed")
     for answer in (retry(node, old), replay(node, state="dead"), replay(node, **{"from": old})):
         assert is_outdated(answer) and "removed" in answer.json()["detail"]
+    (left,) = replay(node, as_search=True, dry_run=True).json()["data"]["left"]
+    assert (left["reason"], left["state"], left["messages"]) == ("outdated", "dead", 1)
     assert finish(node, replay(node))["order"] == "kept"
     assert documents.versions == {"a": 2}
     assert finish(node, replay(node, force=True))["order"] == "partial"
@@ -242,3 +244,21 @@ def test_a_replay_that_has_stopped_halfway_is_shown_until_it_is_repeated(node, r
     documents.failing = {}
     good(run_at(node, *problem["command"].split()[1:]))
     wait_until(lambda: documents.versions == {"a": 2} and not shown(), "the command repairs it")
+
+
+def test_the_advice_for_such_a_replay_works_after_a_removal(node, receiver, documents):
+    def commands():
+        problems = node.get("/api/troubles").json()["data"]
+        return [each["command"] for each in problems if each["kind"] == "outdated"]
+
+    old = overtaken(node, receiver, documents)
+    node.wait_state(node.publish_keyed(3, "b"), "delivered")
+    documents.failing = {1: 422, 3: 500}
+    started = replay(node, **{"from": old}).json()["data"]
+    wait_until(lambda: node.publisher_state(1)["backlog"] == 1, "only the last one is left")
+    assert node.request("PATCH", "/api/topics/orders", {"retention_seconds": 1}).status == 200
+    wait_until(lambda: node.get(f"/api/messages/{old + 1}").status == 404, "it is removed")
+    assert node.request("PATCH", "/api/topics/orders", {"retention_seconds": 3600}).status == 200
+    good(run_at(node, "replay", "cancel", str(started["id"])))
+    (command,) = wait_until(commands, "the problem is shown")
+    assert "--from" not in command

@@ -39,6 +39,7 @@ def test_a_rolling_upgrade_removes_history_only_once_the_level_rises(new_cluster
             node.request("PATCH", "/api/publishers/3", {"filter": NOTHING})
         assert send(node, "small").status == 201
         cluster.wait_agreement()
+    wait_until(lambda: b"Settled messages stay" in node.get("/api/troubles").body, "it says so")
     assert "topic" not in fill(node, "busy").json()  # No topic has a share yet.
     assert level(node) == old_level and node.message(first)
     good(run_at(node, "cluster", "release-level"))

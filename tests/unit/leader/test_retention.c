@@ -283,6 +283,26 @@ static void test_a_persons_pause_holds_nothing_whatever_its_reason(void **state)
     assert_int_equal(kept(SMALL), 0);
 }
 
+/* Otherwise the largest topic would be refused and accepted by turns. */
+static void test_a_few_discarded_messages_count_as_space_all_the_time(void **)
+{
+    const struct command_publisher_create create = {.topic_id = SMALL,
+                                                    .options = fixture_publisher("http://a")};
+    retention.seconds = 3600;
+    retention_set_space(&retention, true, false);
+    command_publisher_create_encode(&entry, now_ms, &create);
+    encode_messages(&entry, now_ms, SMALL, 1, "1");
+    command_decision_encode(&entry, COMMAND_DISCARD, now_ms,
+                            &(struct command_decision){.message_id = MANY + 1, .publisher_id = 2});
+    apply();
+    run_for(2 * SWEEP_MS);
+    for (int i = 0; i < 30; i++) {
+        run_for(SWEEP_MS / 10);
+        assert_true(retention.spared_bytes > 0);
+    }
+    assert_int_equal(kept(SMALL), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +323,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_full_disk_ends_the_hold, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_persons_pause_holds_nothing_whatever_its_reason,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_few_discarded_messages_count_as_space_all_the_time,
                                         set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -95,6 +95,14 @@ static void test_a_leader_without_a_majority_opens_nothing_ahead(void **state)
     assert_in_range(commit(world, 40), 1, defaults().max_in_flight);
 }
 
+static void test_a_full_store_opens_nothing_ahead(void **state)
+{
+    struct world *world = *state;
+    world->restrictions.full = true;
+    begin(world, defaults());
+    assert_in_range(commit(world, 40), 1, defaults().max_in_flight);
+}
+
 static void assert_only_requests_are_open(struct world *world)
 {
     struct publisher_counts counts = world_counts(world, PUBLISHER);
@@ -316,6 +324,7 @@ int main(void)
         WORLD_TEST(test_requests_whose_connections_broke_go_again_first, 8),
         WORLD_TEST(test_requests_that_come_back_unsent_keep_their_turn, 9),
         WORLD_TEST(test_queued_requests_keep_no_other_publisher_waiting, 10),
+        WORLD_TEST(test_a_full_store_opens_nothing_ahead, 11),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

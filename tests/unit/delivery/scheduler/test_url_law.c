@@ -16,6 +16,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include <cmocka.h>
@@ -436,6 +437,22 @@ static void test_without_the_order_the_waiting_messages_go_even_under_a_new_lead
     world_close(&run.world);
 }
 
+static void test_a_read_that_finds_nothing_is_not_repeated_at_once(void **)
+{
+    static struct pipeline pipeline;
+    struct due_range range = {};
+    uint64_t url = 1, now_ms = 1000;
+    pipeline.urls.woken = (struct url_list){.urls = &url, .count = 1};
+    urls_found_none(&pipeline, now_ms);
+    uint64_t wake_ms = urls_wake_ms(&pipeline, now_ms);
+    assert_true(wake_ms > now_ms);
+    (void)urls_read_woken(&pipeline, 1, wake_ms - 1, &range);
+    assert_true(urls_may_wake(&pipeline));
+    (void)urls_read_woken(&pipeline, 1, wake_ms, &range);
+    assert_false(urls_may_wake(&pipeline));
+    free(pipeline.urls.positions);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -445,6 +462,7 @@ int main(void)
         cmocka_unit_test(test_the_law_breaks_without_any_of_its_rules),
         cmocka_unit_test(test_early_tries_use_no_attempt_and_waiting_messages_are_pending),
         cmocka_unit_test(test_without_the_order_the_waiting_messages_go_even_under_a_new_leader),
+        cmocka_unit_test(test_a_read_that_finds_nothing_is_not_repeated_at_once),
     };
     if (getenv("POSTOFFICE_SEED") != NULL)
         cmocka_set_test_filter("test_generated_*");

@@ -106,6 +106,17 @@ static void test_a_running_discard_stops_what_is_opened_after_a_restart(void **)
     story_end(&story);
 }
 
+/* A resume cancels that discard, and the message must then still be retried. */
+static void test_the_discard_of_an_abandoned_backlog_stops_no_request(void **)
+{
+    struct story story;
+    begin(&story, 1);
+    start(&story, (struct replay_request){.action = REPLAY_DISCARD, .during_pause_ms = 1});
+    story_outcome(&story, 4000, 1, DELIVERY_RETRYING);
+    assert_int_equal(story_delivery(&story, 1).state, DELIVERY_RETRYING);
+    story_end(&story);
+}
+
 static void test_a_discard_does_not_take_what_is_retried_after_its_start(void **)
 {
     struct story story;
@@ -285,6 +296,7 @@ int main(void)
         cmocka_unit_test(test_an_erasure_masks_a_replays_text_once_that_is_not_needed),
         cmocka_unit_test(test_the_marks_of_an_open_position_are_frozen),
         cmocka_unit_test(test_the_schedule_of_a_discard_is_frozen),
+        cmocka_unit_test(test_the_discard_of_an_abandoned_backlog_stops_no_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
