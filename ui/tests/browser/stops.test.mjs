@@ -9,7 +9,7 @@ const node = once(async () => {
     const post = (path, body = {}) => cluster.api('POST', `/api/${path}`, body)
     const get = (path) => cluster.api('GET', `/api/${path}`)
     const publisher = async (topic, path, more = {}) => (await post('publishers', { topic, target: `${receiver.url}/${path}`, ...more })).id
-    return { receiver, post, get, publisher, visit: (t, address) => open(t, cluster.nodes[0].url, address) }
+    return { receiver, post, get, publisher, visit: (t, address, options) => open(t, cluster.nodes[0].url, address, options) }
 })
 
 async function discardAllThatMatch(page) {
@@ -63,6 +63,24 @@ test('a request in flight is named by a discard and an erasure, and its discard 
     receiver.answer('/hanging', 200)
     resolve()
     await until('it arrives', async () => (await get(`publishers/${id}`)).delivered === 1)
+})
+
+test('a ticked message that is in flight to one target is still discarded for the others', async (t) => {
+    const { receiver, post, get, publisher, visit } = await node()
+    const { promise, resolve } = Promise.withResolvers()
+    t.after(resolve)
+    receiver.answer('/both/hanging', 500, '', { after: promise })
+    await post('topics', { name: 'both' })
+    await publisher('both', 'both/hanging', { seconds_timeout: 600 })
+    const paused = await publisher('both', 'both/paused', { active: false })
+    await post('messages', { topic: 'both', payload: 1 })
+    await until('it is being sent', () => receiver.got.some((one) => one.path === '/both/hanging'))
+    const page = await visit(t, 'messages?topic=both', { expected: [/status of 409/] })
+    await page.getByLabel('Choose all of this page').check()
+    await press(page, 'Discard 1…')
+    await press(page.getByRole('dialog'), 'Discard 1')
+    await says(page, 'The message is being sent, and may still arrive.')
+    assert.equal((await get(`publishers/${paused}`)).backlog, 0)
 })
 
 test('a replay names the other one that holds its messages', async (t) => {
