@@ -3,9 +3,15 @@
 #include "base/bounds.h"
 #include "storage/query/view.h"
 
+/* An erasure removes the filter, which would make the replay look like one of all messages. */
+static bool takes_all(const struct replay *replay)
+{
+    return replay_takes_all(replay) && !replay->request.is_erased;
+}
+
 static bool selects_alike(const struct replay *one, const struct replay *other)
 {
-    return !replay_takes_all(other) && slice_equal(one->filter, other->filter) &&
+    return !takes_all(other) && slice_equal(one->filter, other->filter) &&
            slice_equal(one->request.text, other->request.text);
 }
 
@@ -20,7 +26,7 @@ static bool repeats(const struct replay *later, const struct replay *stopped, ui
            (later->state != REPLAY_CANCELLED || replay_stopped_halfway(later)) &&
            (later->from <= first || (request->from.id == 0 && !request->from.timed)) &&
            (replay_reaches_present(later) || later->upto >= stopped->upto) &&
-           (replay_takes_all(later) || selects_alike(later, stopped)) &&
+           (takes_all(later) || selects_alike(later, stopped)) &&
            (request->key.length == 0 || slice_equal(request->key, stopped->request.key));
 }
 

@@ -262,3 +262,23 @@ def test_the_advice_for_such_a_replay_works_after_a_removal(node, receiver, docu
     good(run_at(node, "replay", "cancel", str(started["id"])))
     (command,) = wait_until(commands, "the problem is shown")
     assert "--from" not in command
+
+
+def test_an_erasure_does_not_make_a_filtered_replay_repair_a_stopped_one(node, receiver, documents):
+    def shown(started):
+        return node.get(f"/api/replays/{started['id']}").json()["data"]
+
+    node.publisher(receiver.url, **MIRRORS)
+    *_, erased = (node.publish_keyed(version, key) for version, key in enumerate("aabc", 1))
+    node.wait_backlog(1)
+    documents.failing = {2: 500}
+    stopped = replay(node, key="a").json()["data"]
+    wait_until(lambda: len(receiver.arrived()) >= 6, "the later message fails")
+    good(run_at(node, "replay", "cancel", str(stopped["id"])))
+    wait_until(lambda: shown(stopped)["ended_at"], "the replay has stopped")
+    other = replay(node, filter={"payload": {"": 3}}).json()["data"]
+    wait_until(lambda: shown(other)["state"] == "done", "another document is sent again")
+    assert node.delete(f"/api/messages/{erased}").status == 200
+    wait_until(lambda: shown(other)["request"]["erased"], "its filter is erased")
+    assert documents.versions["a"] == 1
+    assert "outdated" in [each["kind"] for each in node.get("/api/troubles").json()["data"]]
