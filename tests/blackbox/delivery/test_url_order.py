@@ -65,6 +65,15 @@ def test_a_later_version_waits_as_pending_for_a_failed_one(orders, receiver):
     assert versions == [3, 1, 2]
 
 
+def test_a_replay_warns_that_it_can_overwrite_a_later_version(orders, receiver):
+    receiver.behaviour = lambda request: Reply(422 if json.loads(request.body)["bad"] else 200)
+    orders.publisher(receiver.url, dead_statuses=[422], **WRITES)
+    orders.wait_state(orders.publish({"id": "a", "bad": True})["id"], "dead")
+    orders.wait_state(orders.publish({"id": "a", "bad": False})["id"], "delivered")
+    tried = run_at(orders, "replay", "start", "1", "--state", "dead", "--dry-run")
+    assert "An old message can overwrite" in tried.stderr
+
+
 def test_the_order_comes_and_goes_with_the_method_unless_it_is_named(orders, receiver):
     orders.publisher(receiver.url, path_template=WRITES["path_template"])
     assert orders.publisher_state(1)["ordering"] == "none"

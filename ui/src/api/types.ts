@@ -3617,7 +3617,7 @@ export interface components {
              */
             removed_before?: string | null;
             /**
-             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but later messages of a key can be left out by the selectors, or have been removed, so old data can overwrite newer data. `ignored`: the publisher is a link, so that can happen too.
+             * @description What the replay does to the publisher's order. `none`: there is no order, or the replay discards. `kept`: new messages wait behind the replay, and the receiver ends with the latest state. `partial`: they wait too, but later messages of a key can be left out by the selectors, or have been removed, so old data can overwrite newer data. `ignored`: the publisher is a link or orders by URL, so that can happen too.
              * @enum {string}
              */
             order?: "none" | "kept" | "partial" | "ignored";
