@@ -5,6 +5,8 @@ import pytest
 from node import wait_until
 from steps.cli import good, run_at
 from steps.clustering import Clock, library
+from steps.delivery import used_bytes
+from steps.space import NOWHERE, SMALL
 from steps.storage import backup, restore, shown
 from steps.upgrade import wait_level
 
@@ -68,6 +70,19 @@ def test_an_old_backlog_outlives_a_slip_and_a_restart_for_a_retention(node, cloc
     node.topic("later")
     restart(node, clock, "+8d")
     wait_until(lambda: shown(node)["messages"] == 0, "the retention is over")
+
+
+def test_deleting_a_forgotten_publisher_ends_the_warning_of_low_space(new_node, clock):
+    node = start(new_node(SMALL, start=False), clock, "-10d")
+    node.topic()
+    node.publisher(NOWHERE, active=False)
+    for _ in range(39):
+        node.publish("x" * 300_000, quiet=True)
+    restart(node, clock, "-2h")
+    assert 0.76 < used_bytes(node) / (0.9 * (16 << 20)) < 0.84
+    assert node.delete("/api/publishers/1").status == 204
+    restart(node, clock, "+0")
+    wait_until(lambda: shown(node)["messages"] == 0, "the backlog has had its hour")
 
 
 def test_messages_do_not_age_in_a_backup(node, new_node, clock, tmp_path):
