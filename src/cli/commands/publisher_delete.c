@@ -82,7 +82,8 @@ static int delete_unasked(const struct invocation *invocation, struct client *cl
     if (loses && status == STATUS_DONE)
         fprintf(stderr, "lost with it: %s\n", encoder_text(&counts));
     if (had_backlog && status == STATUS_DONE)
-        outcome_hint("The topic keeps that backlog for another retention, unless space is short.");
+        outcome_hint(
+            "If that was a mistake, create it again before retention removes the backlog.");
     encoder_close(&counts);
     return status;
 }
