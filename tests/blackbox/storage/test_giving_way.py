@@ -10,7 +10,6 @@ from node import wait_until
 from origin_host import OriginHost
 from puller import metric
 from steps.cli import good, run_at
-from steps.delivery import used_bytes
 from steps.inbox import inbox, post
 from steps.monitoring import ROOMY, counts, listed, subscribe, wait_notice
 from steps.space import NOTHING, NOWHERE, SMALL, fill, publish_settled, send
@@ -151,7 +150,7 @@ def test_a_large_discard_gives_way_before_the_history_of_others(new_node, flags)
         node.topic(name)
     node.publisher(NOWHERE, "busy", filter=NOTHING)
     node.publisher(NOWHERE, "runaway", active=False)
-    while used_bytes(node) < 0.8 * 0.9 * 16 * MIB:
+    for _ in range(117):  # They take 80 % of the space.
         discarded = node.message(send(node, "runaway", 100_000).json()["id"])["id"]
     good(run_at(node, "publisher", "discard", "2"))
     history = []
