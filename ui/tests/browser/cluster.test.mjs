@@ -197,6 +197,7 @@ test('the API is described, with requests that work here', async (t) => {
     const { cluster } = await world()
     const page = await visit(t, 'reference', { as: 'read' })
     await page.getByLabel('Filter routes').fill('get /api/cluster')
+    await page.waitForURL(/reference\?q=/)
     await page.getByText('/api/cluster').first().click()
     await says(page, /Needs the role read/)
     await says(page, `${cluster.nodes[0].url}/api/cluster`)
