@@ -33,9 +33,12 @@ void reorder_begin(struct store *store, struct publisher_state *publisher,
     struct progress *progress = &publisher->progress;
     bool is_stricter =
         old->ordering != new->ordering || (publisher_mirrors(new) && !publisher_mirrors(old));
+    bool needs_keys = store->level >= FEATURE_LEVEL_REKEY &&
+                      old->ordering != new->ordering &&new->ordering == ORDERING_KEY &&
+                      progress->retrying + progress->open_count > 0;
     bool may_exclude = new->collapse_seconds != 0 && !slice_equal(old->filter, new->filter);
     bool begins = ordering_in_store(new->ordering) != ORDERING_NONE && !publisher->is_link &&
-                  ((is_stricter && has_unordered(progress)) || may_exclude);
+                  ((is_stricter && has_unordered(progress)) || needs_keys || may_exclude);
     bool ends = ordering_in_store(new->ordering) == ORDERING_NONE && progress->reorder_from != 0;
     if (store->level < FEATURE_LEVEL_REORDER || (!begins && !ends))
         return;
@@ -59,6 +62,14 @@ static int put_ordered(struct step *step, uint64_t position, uint64_t key, struc
     return rc == 0 ? order_hold(store, step->publisher, position, row, error) : rc;
 }
 
+/* A strict order has given the delivery its place without its key. Those of a strict replay hold up
+ * all keys instead. */
+static bool lacks_key(const struct step *step, const struct delivery_row *row)
+{
+    return step->store->level >= FEATURE_LEVEL_REKEY && step->publisher->ordering == ORDERING_KEY &&
+           row->key == 0 && row->replay_id == 0;
+}
+
 static int take_place(struct step *step, uint64_t position, uint64_t key, struct error *error)
 {
     struct transaction *transaction = &step->store->transaction;
@@ -67,18 +78,26 @@ static int take_place(struct step *step, uint64_t position, uint64_t key, struct
     struct delivery_row row;
     if (by_key && key == 0)
         return 0;
-    if (open != NULL && !open->ordered) {
-        open->ordered = true;
-        open->key = by_key ? key : 0;
+    if (open != NULL) {
+        int rc = open->ordered && open->key == 0
+                     ? row_of_open(step->store, step->publisher->id, open, &row, error)
+                     : 0;
+        if (rc == 0 && (!open->ordered || (open->key == 0 && lacks_key(step, &row)))) {
+            open->ordered = true;
+            open->key = by_key ? key : 0;
+        }
+        return rc;
     }
-    if (open != NULL)
-        return 0;
     int rc = delivery_row_get(transaction, step->publisher->id, position, &row, error);
-    if (rc != 0 || row.state != DELIVERY_RETRYING || row.ordered)
+    if (rc != 0 || row.state != DELIVERY_RETRYING || (row.ordered && !lacks_key(step, &row)))
         return rc == ERR_NOT_FOUND ? 0 : rc;
     for (uint32_t i = 0; i < row.history.count; i++)
         attempt_copy_texts(&row.history.attempts[i], &step->store->arena);
     rc = delivery_row_unindex(transaction, step->publisher->id, position, &row, error);
+    if (rc == 0)
+        rc = order_free(step->store, step->publisher, position, &row, error);
+    if (row.ordered && row.due_ms == DUE_BEHIND)
+        row.due_ms = MIN(row.since_ms, step->store->proposed_ms);
     return rc == 0 ? put_ordered(step, position, key, &row, error) : rc;
 }
 

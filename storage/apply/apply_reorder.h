@@ -1,6 +1,7 @@
 /* apply_reorder.h - revises a publisher's waiting messages after a change of its options.
  *
- * - With a new order, retries and open messages take their places in it.
+ * - With a new order, retries and open messages take their places in it. Those that a strict order has
+ *   placed get their keys when it becomes an order by key.
  * - With collapse_seconds, a new filter may exclude a waiting message that has superseded others.
  *   The latest of those that the filter admits then waits again, unless later ones have expired.
  *

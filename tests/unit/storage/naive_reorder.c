@@ -15,9 +15,11 @@ void naive_reorder_begin(struct naive *naive, uint32_t id, const struct publishe
                        (publisher_mirrors(options) && !publisher->mirrors);
     bool begins =
         options->collapse_seconds != 0 && publisher->filter_hash != key_hash(options->filter);
+    bool needs_keys = naive->has_level_15 && publisher->ordering != options->ordering &&
+                      options->ordering == ORDERING_KEY;
     for (uint64_t p = 1; is_stricter && p <= naive->sequence; p++)
         begins |= naive_wants(naive, id, p) && is_under_way(&publisher->cells[p]) &&
-                  !publisher->cells[p].ordered;
+                  (needs_keys || !publisher->cells[p].ordered);
     if (options->ordering == ORDERING_NONE || options->ordering == ORDERING_URL)
         publisher->reorder_from = 0;
     else if (begins && naive->has_level_14 && !publisher->is_link)
@@ -25,10 +27,12 @@ void naive_reorder_begin(struct naive *naive, uint32_t id, const struct publishe
 }
 
 /* Returns whether the delivery has got a place. */
-static bool take_place(const struct naive_publisher *publisher, struct naive_cell *cell,
-                       uint64_t key)
+static bool take_place(const struct naive *naive, const struct naive_publisher *publisher,
+                       struct naive_cell *cell, uint64_t key)
 {
-    if (cell->ordered || (publisher->ordering == ORDERING_KEY && key == 0))
+    bool lacks_key = naive->has_level_15 && publisher->ordering == ORDERING_KEY && cell->key == 0 &&
+                     cell->replay_id == 0;
+    if ((cell->ordered && !lacks_key) || (publisher->ordering == ORDERING_KEY && key == 0))
         return false;
     cell->ordered = true;
     cell->key = publisher->ordering == ORDERING_KEY ? key : 0;
@@ -57,7 +61,7 @@ static bool revive(struct naive *naive, uint32_t id, uint64_t position, uint64_t
                                     .tries = cell->tries,
                                     .due_ms = naive->proposed_ms,
                                     .since_ms = naive->clock_ms};
-        return take_place(publisher, cell, key);
+        return take_place(naive, publisher, cell, key);
     }
     return false;
 }
@@ -75,7 +79,7 @@ void naive_reorder_step(struct naive *naive, uint32_t id)
         bool waits =
             is_under_way(cell) || cell->status == NAIVE_PARKED || cell->status == NAIVE_UNSEEN;
         if (is_under_way(cell))
-            changes += take_place(publisher, cell, key) && cell->status == NAIVE_WAITING;
+            changes += take_place(naive, publisher, cell, key) && cell->status == NAIVE_WAITING;
         if (waits && publisher->collapses && key != 0 && naive_excludes(naive, id, p))
             changes += revive(naive, id, p, key);
     }

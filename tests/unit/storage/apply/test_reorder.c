@@ -61,6 +61,33 @@ static void test_an_older_level_leaves_the_retries_unordered(void **)
     story_end(&story);
 }
 
+static void
+test_a_retry_that_a_strict_order_has_placed_holds_its_key_after_a_change_to_keys(void **)
+{
+    static const enum ordering changes[] = {ORDERING_STRICT, ORDERING_KEY};
+    static const uint64_t first[] = {1, 2, 3};
+    struct story story;
+    story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
+    story_publish(&story, (const int[]){0, 1, 2, 0, 1, 2}, 6);
+    assert_int_equal(story_grant(&story, 1, 3, first, 3, NULL, 0), 0);
+    story_outcome(&story, 1000, 1, DELIVERY_RETRYING);
+    story_outcome(&story, 1000, 2, DELIVERY_RETRYING);
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        story.options.ordering = changes[i];
+        assert_int_equal(story_update(&story, 1000, false), 0);
+        (void)step(&story);
+    }
+    story_outcome(&story, 1000, 3, DELIVERY_RETRYING);
+    for (uint64_t position = 4; position <= 6; position++) {
+        assert_int_equal(story_grant(&story, position, position, &position, 1, NULL, 0),
+                         ERR_CONFLICT);
+        assert_int_equal(story_grant(&story, position, position, NULL, 0, &position, 1), 0);
+    }
+    for (uint64_t position = 1; position <= 3; position++)
+        assert_int_equal(story_intent(&story, 100'000, position), 1);
+    story_end(&story);
+}
+
 static void assert_end(const struct encoder *out, const char *end, size_t length)
 {
     assert_memory_equal(out->data + out->length - length, end, length);
@@ -89,6 +116,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nothing_is_opened_until_steps_have_ordered_all_retries),
         cmocka_unit_test(test_an_older_level_leaves_the_retries_unordered),
+        cmocka_unit_test(
+            test_a_retry_that_a_strict_order_has_placed_holds_its_key_after_a_change_to_keys),
         cmocka_unit_test(test_the_stored_fields_are_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
