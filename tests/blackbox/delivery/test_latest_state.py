@@ -282,3 +282,18 @@ def test_an_erasure_does_not_make_a_filtered_replay_repair_a_stopped_one(node, r
     wait_until(lambda: shown(other)["request"]["erased"], "its filter is erased")
     assert documents.versions["a"] == 1
     assert "outdated" in [each["kind"] for each in node.get("/api/troubles").json()["data"]]
+
+
+@pytest.mark.parametrize(("status", "is_halfway"), [(504, True), (500, False)])
+def test_a_cancel_is_halfway_if_a_failed_request_may_have_arrived(
+    node, receiver, documents, status, is_halfway
+):
+    node.publisher(receiver.url, seconds_retry=600, retry_max_seconds=600, **MIRRORS)
+    node.publish_keyed(1, "a"), node.publish_keyed(2, "a")
+    node.wait_backlog(1)
+    documents.failing = {1: status}
+    path = f"/api/replays/{replay(node).json()['data']['id']}"
+    wait_until(lambda: node.publisher_state(1)["last_error"], "the old version fails")
+    good(run_at(node, "replay", "cancel", "1"))
+    node.wait_backlog(1)
+    assert node.get(path).json()["data"]["stopped_halfway"] == is_halfway
