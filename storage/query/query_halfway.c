@@ -23,7 +23,8 @@ static bool repeats(const struct replay *later, const struct replay *stopped, ui
     return later->publisher_id == stopped->publisher_id && request->action == REPLAY_SEND &&
            stopped->ended_ms != 0 && later->started_ms >= stopped->ended_ms &&
            replay_wants(later, DELIVERY_DELIVERED) &&
-           (later->state != REPLAY_CANCELLED || replay_stopped_halfway(later)) &&
+           ((later->state != REPLAY_CANCELLED && later->discarded == 0) ||
+            replay_stopped_halfway(later)) &&
            (later->from <= first || (request->from.id == 0 && !request->from.timed)) &&
            (replay_reaches_present(later) || later->upto >= stopped->upto) &&
            (takes_all(later) || selects_alike(later, stopped)) &&

@@ -284,16 +284,40 @@ def test_an_erasure_does_not_make_a_filtered_replay_repair_a_stopped_one(node, r
     assert "outdated" in [each["kind"] for each in node.get("/api/troubles").json()["data"]]
 
 
-@pytest.mark.parametrize(("status", "is_halfway"), [(504, True), (500, False)])
-def test_a_cancel_is_halfway_if_a_failed_request_may_have_arrived(
-    node, receiver, documents, status, is_halfway
+@pytest.mark.parametrize(
+    ("statuses", "stop", "is_halfway"),
+    [([504], "cancel", True), ([500], "cancel", False), ([504], "discard", True),
+     ([500], "discard", False), ([504, *[500] * 11], "cancel", True)],
+)
+def test_a_stop_is_halfway_if_a_failed_request_may_have_arrived(
+    node, receiver, documents, statuses, stop, is_halfway
 ):
+    def stop_replay(number):
+        if stop == "cancel":
+            good(run_at(node, "replay", "cancel", str(number)))
+        for message in (2, 1) if stop == "discard" else ():
+            assert node.post(f"/api/messages/{message}/discard").status == 200
+        node.wait_backlog(1)
+
+    def last_failure():
+        (delivery,) = node.message(1)["deliveries"]
+        return node.publisher_state(1)["in_flight"] == 0 and delivery["history"][-1]
+
     node.publisher(receiver.url, seconds_retry=600, retry_max_seconds=600, **MIRRORS)
     node.publish_keyed(1, "a"), node.publish_keyed(2, "a")
     node.wait_backlog(1)
-    documents.failing = {1: status}
-    path = f"/api/replays/{replay(node).json()['data']['id']}"
-    wait_until(lambda: node.publisher_state(1)["last_error"], "the old version fails")
-    good(run_at(node, "replay", "cancel", "1"))
-    node.wait_backlog(1)
-    assert node.get(path).json()["data"]["stopped_halfway"] == is_halfway
+    for number, status in enumerate(statuses):
+        before = last_failure()
+        documents.failing = {1: status}
+        assert (node.post("/api/publishers/1/resume") if number else replay(node)).status < 300
+        wait_until(lambda: last_failure() not in (False, before), "it fails")  # noqa: B023
+    stop_replay(1)
+    assert node.get("/api/replays/1").json()["data"]["stopped_halfway"] == is_halfway
+
+    # A repair that is stopped before it has sent anything is none.
+    node.post("/api/publishers/1/pause")
+    assert replay(node).status == 202
+    node.wait_backlog(1, 2)
+    stop_replay(2)
+    kinds = [each["kind"] for each in node.get("/api/troubles").json()["data"]]
+    assert ("outdated" in kinds) == is_halfway
