@@ -226,6 +226,34 @@ def test_a_narrowed_filter_sends_the_latest_wanted_message(node, receiver, docum
     assert documents.versions == {"a": 2}
 
 
+@pytest.mark.parametrize(
+    ("arrived", "waiting", "is_replayed", "last_word"),
+    [([1, 2], 2, True, 2), ([1, 2], 3, False, 2), ([1], 2, False, None)],
+    ids=["a replay has queued it", "the filter will stop a later one", "nothing later has arrived"],
+)
+def test_a_waiting_message_counts_if_a_narrowed_filter_will_not_stop_it(
+    node, receiver, documents, arrived, waiting, is_replayed, last_word
+):
+    node.publisher(receiver.url, seconds_retry=600, **MIRRORS)
+    for version in arrived:
+        node.wait_state(node.publish_keyed(version, "a"), "delivered")
+    documents.failing = {waiting: 500}
+    if is_replayed:
+        assert replay(node).status == 202
+    else:
+        node.publish_keyed(waiting, "a")
+    wait_until(lambda: json.loads(receiver.arrived()[-1].body) == waiting
+               and len(receiver.arrived()) == len(arrived) + 1 + is_replayed, "it fails")
+    wait_until(lambda: node.publisher_state(1)["in_flight"] == 0, "its result is stored")
+    narrowed = {"filter": {"payload": {"": 1}}}
+    assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
+    answer = replay(node, dry_run=True)
+    assert is_outdated(answer) == (last_word is not None), answer
+    if last_word is not None:
+        assert f"--from {last_word}'" in answer.json()["detail"]
+        assert replay(node, dry_run=True, **{"from": last_word}).status == 200
+
+
 def test_a_replay_that_has_stopped_halfway_is_shown_until_it_is_repeated(node, receiver, documents):
     def shown():
         problems = node.get("/api/troubles").json()["data"]
