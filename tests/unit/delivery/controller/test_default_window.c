@@ -38,6 +38,9 @@ struct row {
 };
 
 #define QUEUES .queue = TIMED_ENDLESS
+/* Each allows 30 a second, which takes 42 requests at once. */
+#define SLOW_RATE .work_ms = 1400, .rate = 30, .burst = 10, .refusal = 429, .says_retry_after = true
+#define SLOW_QUOTA .work_ms = 1400, .window_ms = 10000, .window_requests = 300, .refusal = 503
 static const struct row rows[] = {
     {"healthy 20 ms", .receiver = {.work_ms = 20}, .is_healthy = true},
     {"healthy 400 ms", .receiver = {.work_ms = 400, .is_steady = true}, .is_healthy = true},
@@ -80,6 +83,8 @@ static const struct row rows[] = {
                                 .window_requests = 600,
                                 .refusal = 429,
                                 .says_retry_after = true}},
+    {"slow rate", .receiver = {SLOW_RATE}},
+    {"slow quota", .receiver = {SLOW_QUOTA}},
     {"4 workers", .receiver = {.work_ms = 200, .workers = 4, QUEUES}},
     {"4 workers of 1.5 s", .receiver = {.work_ms = 1500, .workers = 4, QUEUES}},
     {"16 workers of 5 s", .receiver = {.work_ms = 5000, .workers = 16, QUEUES}},
@@ -259,6 +264,32 @@ static void test_a_pool_of_40_gets_clearly_more_than_16(void **)
                 1.5 * observe(&pool, mishaps, 1, false).delivered);
 }
 
+static uint32_t delivered_in_half_an_hour(struct timed_receiver receiver, uint64_t seed,
+                                          bool is_default)
+{
+    struct publisher_options options;
+    struct dice dice = {seed};
+    struct trial trial;
+    publisher_options_init(&options);
+    if (is_default)
+        publisher_options_reset_in_flight(&options);
+    trial_open(&trial, &options, troubled(receiver, mishaps, &dice));
+    uint32_t delivered = trial_run(&trial, 30 * 60 * 1000).delivered;
+    trial_close(&trial);
+    return delivered;
+}
+
+/* The law would allow 16 here too. A pace causes refusals for as long as the limit lasts. */
+static void test_a_rate_limit_gets_about_as_much_as_with_a_chosen_64(void **)
+{
+    const struct timed_receiver limits[] = {{SLOW_RATE}, {SLOW_QUOTA}};
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        uint32_t chosen = delivered_in_half_an_hour(limits[seed % 2], seed, false);
+        assert_in_range(delivered_in_half_an_hour(limits[seed % 2], seed, true), 0.85 * chosen,
+                        UINT32_MAX);
+    }
+}
+
 /* The factor NEAR would allow far more. */
 static void test_a_receiver_that_turns_slow_has_no_more_timeouts_than_were_caught(void **)
 {
@@ -272,6 +303,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_default_is_never_worse_than_16),
         cmocka_unit_test(test_a_pool_of_40_gets_clearly_more_than_16),
+        cmocka_unit_test(test_a_rate_limit_gets_about_as_much_as_with_a_chosen_64),
         cmocka_unit_test(test_a_receiver_that_turns_slow_has_no_more_timeouts_than_were_caught),
     };
     setvbuf(stdout, NULL, _IOLBF, 0);
