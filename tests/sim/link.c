@@ -109,6 +109,7 @@ static void on_answer(struct event *event)
         track_of(packet.link, &request->sends[i])->undecided = request->was_undecided[i];
         track_of(packet.link, &request->sends[i])->doubtful = request->was_doubtful[i];
     }
+    request->is_denied = !is_ok && !attempt_may_have_arrived(&packet.attempt);
     packet.attempt.started_ms = request->started_ms;
     report(packet.link, request,
            (struct target_result){.end = packet.answer.behind ? TARGET_NOT_SENT : TARGET_ATTEMPTED,
@@ -180,9 +181,15 @@ static void check_line(struct link *link, const struct request *request,
     uint64_t *stored = &link->stored[id][position];
     bool is_late = !request->head.again && position <= link->last[id];
     trace(&link->site, TRACE_TAKEN, id, position, ++track_of(link, send)->taken, is_marked);
+    /* "A centre stores a duplicate without a flag" in docs/known-issues.md: the centre has refused one
+     * copy of a request and stored the other, and the user then retries the message. */
+    const struct request *last = link->stored_by[id][position];
+    bool is_excused =
+        last != NULL && last->is_denied && request->head.again && send->replay_id == 0;
+    link->stored_by[id][position] = request;
     /* One that was never stored need not be marked: a site that was set back sends such ones. */
-    if ((*stored != 0 || is_late) &&
-        !((is_marked || *stored == 0) && (request->head.again || request->head.rewinds)))
+    if ((*stored != 0 || is_late) && !((is_marked || is_excused || *stored == 0) &&
+                                       (request->head.again || request->head.rewinds)))
         oracle_violate(&link->site, "link %u: position %lu is stored %s%s", id,
                        (unsigned long)position, *stored != 0 ? "once more" : "after a later one",
                        is_marked ? "" : ", unmarked");

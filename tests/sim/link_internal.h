@@ -21,6 +21,7 @@ struct request {
     bool was_doubtful[CHUNK_MAX];
     bool refused[CHUNK_MAX];
     bool ended;
+    bool is_denied; /* Its sender has heard that it was not stored. */
 };
 
 struct link {
@@ -33,6 +34,8 @@ struct link {
     /* Which copies of each message the receiving cluster has stored, by publisher and position. Bit
      * 0 is the original delivery, and bit n is the copy from the replay with id n. */
     uint64_t stored[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
+    /* The last request that has brought each message, by publisher and position. */
+    const struct request *stored_by[PUBLISHERS_MAX + 1][POSITIONS_MAX + 1];
     /* For each publisher, the highest position that has arrived, not counting replays and manual
      * retries. */
     uint64_t last[PUBLISHERS_MAX + 1];
