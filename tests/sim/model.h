@@ -65,6 +65,7 @@ struct model_shown model_shown(const struct model *model, uint32_t publisher_id,
 uint64_t model_id_at(const struct model *model, uint64_t position);
 /* Returns a message's position; 0: none yet. */
 uint64_t model_position(const struct model *model, uint64_t id);
+bool model_has_level_15(const struct model *model);
 bool model_is_gone(const struct model *model, uint64_t id);
 /* Returns a message that has outlived its topic's retention by that much; 0: none. */
 uint64_t model_expired(const struct model *model, uint64_t longer_ms);
