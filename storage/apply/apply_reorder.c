@@ -33,8 +33,8 @@ void reorder_begin(struct store *store, struct publisher_state *publisher,
     struct progress *progress = &publisher->progress;
     bool is_stricter =
         old->ordering != new->ordering || (publisher_mirrors(new) && !publisher_mirrors(old));
-    bool needs_keys = store->level >= FEATURE_LEVEL_REKEY &&
-                      old->ordering != new->ordering &&new->ordering == ORDERING_KEY &&
+    bool needs_keys = store->level >= FEATURE_LEVEL_REKEY && old->ordering != ORDERING_KEY &&
+                      new->ordering == ORDERING_KEY &&
                       progress->retrying + progress->open_count > 0;
     bool may_exclude = new->collapse_seconds != 0 && !slice_equal(old->filter, new->filter);
     bool begins = ordering_in_store(new->ordering) != ORDERING_NONE && !publisher->is_link &&
