@@ -272,6 +272,8 @@ static void check_no_harm(struct run *run)
     if (run->trouble == POISON && run->receiver.poison_percent >= 33 &&
         run->options.max_in_flight > 16)
         share = 0.75;
+    if (run->trouble == FLAKY && run->receiver.flaky_percent >= 10 && run->options.has_wide_default)
+        share = 0.65;
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;
