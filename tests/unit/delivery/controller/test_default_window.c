@@ -68,6 +68,8 @@ static const struct row rows[] = {
      .receiver = {.work_ms = 200, .workers = 2, QUEUES, .wait_ms = 1000, .refusal = 500}},
     {"waiting pool of 20",
      .receiver = {.work_ms = 1000, .workers = 20, QUEUES, .wait_ms = 500, .refusal = 500}},
+    {"waiting pool, 503",
+     .receiver = {.work_ms = 1000, .workers = 8, QUEUES, .wait_ms = 2000, .refusal = 503}},
     {"limit_conn 8", .receiver = {.work_ms = 500, .workers = 8, .refusal = 503}},
     {"limit_conn 20",
      .receiver = {.work_ms = 300, .is_steady = true, .workers = 20, .refusal = 503}},
