@@ -13,6 +13,7 @@ struct page {
     struct publisher publisher;
     struct progress progress;
     struct filter *deletions;
+    struct log_walk walk;
     struct url_message *messages;
     uint32_t count;
     uint32_t looks;
@@ -24,16 +25,21 @@ static bool is_full(const struct page *page)
     return page->looks >= PAGE_MESSAGES || page->bytes >= PAGE_BYTES;
 }
 
-/* The message borrows from the view. Errors: ERR_NOT_FOUND if it is removed. */
-static int message_at(struct view *view, uint32_t topic_id, uint64_t position,
-                      struct message *ret_message, struct error *error)
+/* The message borrows from the view. `walk` is zeroed, or left by the last call: neighbours then share
+ * a record of the log. Errors: ERR_NOT_FOUND if it is removed. */
+static int message_at(struct view *view, struct log_walk *walk, uint32_t topic_id,
+                      uint64_t position, struct message *ret_message, struct error *error)
 {
-    struct log_walk walk = {};
     struct log_pair pair = {};
-    int rc = log_walk_open(&view->transaction, topic_id, position, &walk, error);
+    int rc;
+    if (walk->run.count > 0 && log_run_pair(&walk->run, 0).position <= position && !walk->ended) {
+        rc = log_walk_skip(walk, position, error);
+    } else {
+        log_walk_close(walk);
+        rc = log_walk_open(&view->transaction, topic_id, position, walk, error);
+    }
     if (rc == 0)
-        rc = log_walk_next(&walk, &pair, error);
-    log_walk_close(&walk);
+        rc = log_walk_next(walk, &pair, error);
     if (rc == ERR_END || (rc == 0 && pair.position != position))
         return ERR_NOT_FOUND;
     return rc == 0 ? view_message_to_deliver(view, pair.id, NULL, ret_message, error) : rc;
@@ -43,7 +49,8 @@ static int add(struct page *page, uint64_t position, enum url_wait wait, struct 
 {
     struct message message;
     page->looks++;
-    int rc = message_at(page->view, page->publisher.topic_id, position, &message, error);
+    int rc =
+        message_at(page->view, &page->walk, page->publisher.topic_id, position, &message, error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
     page->bytes += message.payload.length;
@@ -142,6 +149,7 @@ int query_urls(struct view *view, uint32_t publisher_id, struct url_cursor *curs
         rc =
             cursor->key == 0 ? add_retries(&page, cursor, error) : add_parked(&page, cursor, error);
     filter_unref(page.deletions);
+    log_walk_close(&page.walk);
     progress_close(&page.progress);
     *ret_messages = page.messages;
     *ret_count = page.count;
@@ -153,6 +161,7 @@ static int is_gone(struct view *view, const struct publisher *publisher, struct 
 {
     struct delivery_row row;
     struct message message;
+    struct log_walk walk = {};
     bool parked = false;
     *ret_gone = false;
     if (position >= progress->next || progress_find_open(progress, position) != NULL)
@@ -163,7 +172,8 @@ static int is_gone(struct view *view, const struct publisher *publisher, struct 
         return record_is_lost(&view->transaction, rc) ? 0 : rc;
     }
     if (progress->parked > 0)
-        rc = message_at(view, publisher->topic_id, position, &message, error);
+        rc = message_at(view, &walk, publisher->topic_id, position, &message, error);
+    log_walk_close(&walk);
     if (rc == 0)
         rc = parked_is(&view->transaction, progress, publisher->id, key_hash(message.key), position,
                        &parked, error);
