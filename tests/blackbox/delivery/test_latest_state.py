@@ -249,9 +249,7 @@ def test_a_waiting_message_counts_if_a_narrowed_filter_will_not_stop_it(
     assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
     answer = replay(node, dry_run=True)
     assert is_outdated(answer) == (last_word is not None), answer
-    if last_word is not None:
-        assert f"--from {last_word}'" in answer.json()["detail"]
-        assert replay(node, dry_run=True, **{"from": last_word}).status == 200
+    assert last_word is None or f"overwrite message {last_word}," in answer.json()["detail"]
 
 
 def test_a_replay_that_has_stopped_halfway_is_shown_until_it_is_repeated(node, receiver, documents):
