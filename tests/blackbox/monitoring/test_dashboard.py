@@ -124,9 +124,14 @@ def test_it_is_red_through_an_outage(prometheus, cluster, node, receiver):
     link(node, leader.url, "orders")
     trouble = {"Targets down": (1, "orange"), "Backlog": (20, "green")}
     prometheus.wait_tiles("production", tiles=trouble)
+
+    def has_data(query):
+        # A rate needs a delivery after the first scrape of its series.
+        leader.publish(0)
+        return prometheus.ask(re.sub("(>|==) 0", ">= 0", query), "production")
+
     for query in expressions([BOARD["panels"]]):
-        zeros_too = re.sub("(>|==) 0", ">= 0", query)
-        wait_until(lambda: prometheus.ask(zeros_too, "production"), f"there is data for {query}")
+        wait_until(lambda: has_data(query), f"there is data for {query}")
     (dead,) = (each for each in BOARD["panels"] if each["id"] == 23)
     assert prometheus.ask(dead["targets"][0]["expr"], "production") == []
 

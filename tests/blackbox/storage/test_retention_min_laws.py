@@ -126,11 +126,11 @@ def test_the_low_disk_of_a_minority_costs_little_history_and_none_once_it_is_dow
 def test_a_member_that_stays_away_returns_to_a_store_that_takes_most_of_its_disk(
     volumes, new_cluster, seed
 ):
-    def publish_until(condition, what):
+    def publish_until(condition, what, rest=lambda: 0.1):
         def step():
             topic = seed.choice(["orders", "other"])
             leader.publish_many(["x" * seed.randint(100_000, 400_000)] * 8, topic)
-            time.sleep(0.1)
+            time.sleep(rest())
             return condition()
 
         wait_until(step, what, 3 * LONG)
@@ -148,7 +148,14 @@ def test_a_member_that_stays_away_returns_to_a_store_that_takes_most_of_its_disk
     seed.choice([absent.kill, absent.stop])()
     publish_until(lambda: "that absent members lack" in leader.log(), "the log is cut")
     absent.start(wait=False)
-    publish_until(absent.ready, "the member is back")
+
+    # The leader's free space must hold what is published during one copy. On a busy machine a copy
+    # takes longer, so each one that has come too late slows the publishing down.
+    def rest():
+        copies = absent.log().count("deleting this node's outdated state")
+        return 0.1 * max(copies, 1) ** 3
+
+    publish_until(absent.ready, "the member is back", rest)
     absent.wait_log("deleting this node's outdated state")
     cluster.wait_agreement()
     for each in waiting:
