@@ -249,7 +249,22 @@ def test_a_waiting_message_counts_if_a_narrowed_filter_will_not_stop_it(
     assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
     answer = replay(node, dry_run=True)
     assert is_outdated(answer) == (last_word is not None), answer
-    assert last_word is None or f"overwrite message {last_word}," in answer.json()["detail"]
+    if last_word is not None:
+        assert f"overwrite message {last_word}," in answer.json()["detail"]
+        assert "Widen the filter" in answer.json()["detail"]
+        assert node.request("PATCH", "/api/publishers/1", {"filter": None}).status == 200
+        assert replay(node, dry_run=True).status == 200
+
+
+def test_a_queued_message_counts_as_one_that_a_replay_takes(node, receiver, documents):
+    node.publisher(receiver.url, **MIRRORS)
+    old, _ = node.publish_keyed(1, "a"), node.publish_keyed(2, "a")
+    node.wait_backlog(1)
+    assert node.post("/api/publishers/1/pause").status == 200
+    assert replay(node, to=old, force=True).status == 202
+    wait_until(lambda: node.publisher_state(1)["backlog"] == 1, "the old one is queued")
+    assert node.request("PATCH", "/api/publishers/1", {"filter": {"payload": {"": 1}}}).status == 200
+    assert is_outdated(replay(node, dry_run=True))
 
 
 def test_a_replay_that_has_stopped_halfway_is_shown_until_it_is_repeated(node, receiver, documents):
