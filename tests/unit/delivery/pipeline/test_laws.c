@@ -29,6 +29,7 @@ enum { DEFAULT_SEEDS = 50 }; /* --nightly runs all SEEDS; none of them may miss 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, PHASES = 3 };
 /* Shares vary by chance. One that is missed is counted on, for up to so many times as long. */
 enum { PERIODS = 6 };
+enum { LONGEST_HOLD = 16384 }; /* In successes, as in window.c. */
 /* The one allowance for new seeds: so many in 1,000 may miss a bound, by at most so much. See
  * "Failures lower the throughput" in docs/known-issues.md. */
 enum { NEAR_MISSES_PER_1000 = 3, NEAR_MISS_PERCENT = 100 };
@@ -240,19 +241,24 @@ static uint64_t phase_ms(const struct run *run)
     return (uint64_t)fmin(fmax(10, 2000 * gap_ms / MINUTE_MS), 600) * MINUTE_MS;
 }
 
-/* Failures can hold the default window at 16: "Failures lower the throughput" in
- * docs/known-issues.md. That counts as a near miss, so it must stay rare. */
-static void expect_delivered(struct run *run, enum law law, double wanted, double delivered)
+/* Counts vary by chance, by about their square root. */
+static double least_of(double possible)
 {
-    if (run->options.has_wide_default && delivered >= wanted * NARROW_IN_FLIGHT / WIDE_IN_FLIGHT)
-        wanted = fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
-    expect_at_most(run, law, wanted, delivered);
+    return 0.9 * possible - sqrt(possible) - 1;
 }
 
-/* Counts vary by chance, by about their square root. */
-static void expect_share(struct run *run, enum law law, uint32_t delivered, double possible)
+/* Returns whether the publisher has the default, and has got no more than its full window, but at
+ * least what 16 get. See "Failures lower the throughput" in docs/known-issues.md. */
+static bool is_held_at_16(const struct run *run, double wanted, double delivered)
 {
-    expect_delivered(run, law, 0.9 * possible - sqrt(possible) - 1, delivered);
+    return promised_options(run).has_wide_default && run->options.ordering != ORDERING_STRICT &&
+           delivered < wanted && delivered >= wanted * NARROW_IN_FLIGHT / WIDE_IN_FLIGHT;
+}
+
+/* Lowers a missed bound so that the miss is a near one, and must stay rare. */
+static double as_near_miss(double wanted, double delivered)
+{
+    return fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
 }
 
 /* Retries of poison keep their clock, and so take their part of a rate. */
@@ -283,7 +289,7 @@ static void check_no_harm(struct run *run)
         share = 0.75;
     if (run->trouble == FLAKY && run->options.has_wide_default &&
         (run->receiver.flaky_percent >= 10 || run->receiver.says_retry_after))
-        share = 0.65;
+        share = run->receiver.flaky_percent >= 10 ? 0.65 : 0.8;
     double least = 0;
     double delivered = 0;
     uint32_t throttled = 0;
@@ -296,11 +302,13 @@ static void check_no_harm(struct run *run)
         throttled += i > 0 ? counts.throttled : 0;
     }
     trial_close(&unpaced);
-    /* Both runs vary with their number of pauses. Poison blocks other keys in each of the two, which is no matter of the throttle. */
+    /* Both runs vary with their number of pauses. */
+    least -= fmax(sqrt(least), pauses > 100 ? least / sqrt(pauses) : 0);
+    if (run->trouble == POISON && is_held_at_16(run, least, delivered))
+        least = as_near_miss(least, delivered);
+    /* Poison blocks other keys in each of the two, which is no matter of the throttle. */
     if (throttled > 0 || run->trouble != POISON || run->options.ordering == ORDERING_NONE)
-        expect_delivered(run, HARM,
-                         least - fmax(sqrt(least), pauses > 100 ? least / sqrt(pauses) : 0),
-                         delivered);
+        expect_at_most(run, HARM, least, delivered);
 }
 
 static void check_diagnosis(struct run *run)
@@ -355,7 +363,7 @@ static void check_limit(struct run *run)
     /* Without a burst, it refuses the second of two requests, as a single worker does. That mistake
      * counts as a near miss. */
     if (has_no_burst && delivered >= one_by_one)
-        wanted = fmin(wanted, delivered * (100 + NEAR_MISS_PERCENT) / 100);
+        wanted = as_near_miss(wanted, delivered);
     /* An earlier trouble has switched throttling off. That too is a near miss, once it is over. */
     if (rests && !trial_pace_rests(&run->trial))
         refused = fmin(refused, refused_max * (100 + NEAR_MISS_PERCENT) / 100);
@@ -425,11 +433,16 @@ static void check_recovery(struct run *run, uint64_t trouble_began_ms)
     trial->publish_ms = 0;
     (void)run_for(run, 16 * latency_ms(run));
     uint64_t ms = 20 * latency_ms(run);
-    double rate = full_rate(run);
-    /* "Failures lower the throughput": a limit that other failures hide looks like a full pool. */
-    if (run->trouble == MIXED && run->options.has_wide_default)
-        rate = fmin(rate, NARROW_IN_FLIGHT * (double)SECOND_MS / (double)latency_ms(run));
-    expect_share(run, RECOVERY, run_for(run, ms).delivered, rate * (double)ms / 1000);
+    double wanted = least_of(full_rate(run) * (double)ms / 1000);
+    uint32_t delivered = run_for(run, ms).delivered;
+    /* The longest hold of the window must end. It is usual after a limit that other failures hide. */
+    if (is_held_at_16(run, wanted, delivered)) {
+        if (run->trouble != MIXED)
+            expect_at_most(run, RECOVERY, as_near_miss(wanted, delivered), delivered);
+        (void)run_for(run, (LONGEST_HOLD / NARROW_IN_FLIGHT + 32) * latency_ms(run));
+        delivered = run_for(run, ms).delivered;
+    }
+    expect_at_most(run, RECOVERY, wanted, delivered);
     trial->publish_ms = publish_ms;
     trial_resume(trial);
     for (int i = 0; i < 1000 && (trial->retries.count > 0 ||
