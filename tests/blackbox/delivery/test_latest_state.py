@@ -263,7 +263,8 @@ def test_a_queued_message_counts_as_one_that_a_replay_takes(node, receiver, docu
     assert node.post("/api/publishers/1/pause").status == 200
     assert replay(node, to=old, force=True).status == 202
     wait_until(lambda: node.publisher_state(1)["backlog"] == 1, "the old one is queued")
-    assert node.request("PATCH", "/api/publishers/1", {"filter": {"payload": {"": 1}}}).status == 200
+    narrowed = {"filter": {"payload": {"": 1}}}
+    assert node.request("PATCH", "/api/publishers/1", narrowed).status == 200
     assert is_outdated(replay(node, dry_run=True))
 
 
