@@ -251,9 +251,8 @@ def test_a_waiting_message_counts_if_a_narrowed_filter_will_not_stop_it(
     assert is_outdated(answer) == (last_word is not None), answer
     if last_word is not None:
         assert f"overwrite message {last_word}," in answer.json()["detail"]
-        assert "Widen the filter" in answer.json()["detail"]
-        assert node.request("PATCH", "/api/publishers/1", {"filter": None}).status == 200
-        assert replay(node, dry_run=True).status == 200
+        assert "another key with --key" in answer.json()["detail"]
+        assert replay(node, dry_run=True, key="b").status == 200
 
 
 def test_a_queued_message_counts_as_one_that_a_replay_takes(node, receiver, documents):
